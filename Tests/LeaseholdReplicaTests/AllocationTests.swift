@@ -2,11 +2,11 @@ import CAllocationCounter
 import LeaseModel
 import LeaseholdBase
 import LeaseholdReplica
-import Testing
+import XCTest
 
-struct AllocationTests {
+final class AllocationTests: XCTestCase {
     /// The hot path: 64 clients renew, and their renewals become one entry.
-    @Test func renewalsDoNotAllocate() throws {
+    func testRenewalsDoNotAllocate() throws {
         var node = try SingleNode()
         var frames: [UInt8] = []
         for sequence in 1...64 as ClosedRange<UInt64> {
@@ -29,10 +29,10 @@ struct AllocationTests {
         }
         #if DEBUG
         // Debug builds allocate for closures and borrowed views.
-        #expect(Double(counted) / (200 * 64) < 20)
+        XCTAssertLessThan(Double(counted) / (200 * 64), 20)
         #else
         // Only tables that double as the log grows.
-        #expect(counted <= 16)
+        XCTAssertLessThanOrEqual(counted, 16)
         #endif
         print("\(counted) allocations for \(200 * 64) renewals")
     }

@@ -2,12 +2,13 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// Many identities on one connection.
-struct ChannelTests {
+final class ChannelTests: XCTestCase {
     /// What a channel has received.
     private enum Message: Equatable {
         case identified(String)
@@ -41,12 +42,12 @@ struct ChannelTests {
         static func hash(_ secret: [UInt8]) throws -> CredentialHash {
             let bytes = [UInt8](repeating: secret[0], count: CredentialHash.byteCount)
             let hash = CredentialHash(bytes.span.bytes)
-            return try #require(hash)
+            return try XCTUnwrap(hash)
         }
 
         mutating func connect(_ slot: Int, as identity: String) throws {
             node.client = ConnectionID(slot: slot, generation: 1)
-            node.connectClient(as: try #require(Identity(identity)))
+            node.connectClient(as: try XCTUnwrap(Identity(identity)))
         }
 
         mutating func administer(_ operation: Command.Operation) {
@@ -88,7 +89,7 @@ struct ChannelTests {
         /// Opens the channels 1 and 2 with the credentials of these numbers.
         mutating func openBoth() throws {
             for number in [1, 2] as [UInt8] { open(UInt64(number), .credential([number])) }
-            #expect(try turn() == [1: [.identified("client/1")], 2: [.identified("client/2")]])
+            XCTAssertEqual(try turn(), [1: [.identified("client/1")], 2: [.identified("client/2")]])
         }
 
         mutating func request(_ operation: RequestOperation, _ body: [UInt8] = [], on number: UInt64) {
@@ -107,7 +108,7 @@ struct ChannelTests {
         /// Runs two turns. Returns what has arrived by channel, and under zero what belongs to none.
         mutating func turn() throws -> [UInt64: [Message]] {
             for case .hashCredential(let id, let range) in node.replica.effects {
-                #expect(node.replica.transport(of: id) == node.client)
+                XCTAssertEqual(node.replica.transport(of: id), node.client)
                 node.replica.credentialHashed(id, try Self.hash(Array(node.replica.outgoing[range])))
             }
             for _ in 0..<2 { node.runTurn() }
@@ -142,59 +143,61 @@ struct ChannelTests {
         /// Checks that the channel 1 has ended with these messages, and that the channel 2 is still served.
         mutating func expectOnlyFirstEnded(with messages: [Message]) throws {
             for number in [1, 2] as [UInt64] { request(.status, on: number) }
-            #expect(try turn() == [1: messages + [.closed], 2: [.response(.status)]])
-            #expect(node.replica.channelCount == 1)
+            XCTAssertEqual(try turn(), [1: messages + [.closed], 2: [.response(.status)]])
+            XCTAssertEqual(node.replica.channelCount, 1)
         }
     }
 
-    @Test(arguments: ["admin/gateway", "node/1", ""]) func channelNeverGetsTheIdentityOfItsCarrier(gateway: String)
-        throws
-    {
-        var scene = try Scene(gateway: gateway)
-        scene.open(1, nil)
-        #expect(try scene.turn() == [1: [.refused(.authentication), .closed]])
+    func testChannelNeverGetsTheIdentityOfItsCarrier() {
+        forEachCase(["admin/gateway", "node/1", ""]) { gateway in
+            var scene = try Scene(gateway: gateway)
+            scene.open(1, nil)
+            XCTAssertEqual(try scene.turn(), [1: [.refused(.authentication), .closed]])
+        }
     }
 
-    @Test(arguments: ["admin/gateway", "client/gateway", "", "node/1"]) func onlyAMemberAssertsAnIdentity(
-        gateway: String
-    ) throws {
-        var scene = try Scene(gateway: gateway)
-        scene.open(1, .verifiedByMember(try #require(Identity("admin/bob"))))
-        let expected: [Message] =
-            gateway == "node/1" ? [.identified("admin/bob")] : [.refused(.authentication), .closed]
-        #expect(try scene.turn() == [1: expected])
+    func testOnlyAMemberAssertsAnIdentity() {
+        let cases: [String] = ["admin/gateway", "client/gateway", "", "node/1"]
+        forEachCase(cases) { gateway in
+            var scene = try Scene(gateway: gateway)
+            scene.open(1, .verifiedByMember(try XCTUnwrap(Identity("admin/bob"))))
+            let expected: [Message] =
+                gateway == "node/1" ? [.identified("admin/bob")] : [.refused(.authentication), .closed]
+            XCTAssertEqual(try scene.turn(), [1: expected])
+        }
     }
 
-    @Test func assertedIdentityOfANodeOpensNoChannels() throws {
+    func testAssertedIdentityOfANodeOpensNoChannels() throws {
         var scene = try Scene(gateway: "node/1")
-        let member = try #require(Identity("node/1"))
+        let member = try XCTUnwrap(Identity("node/1"))
         scene.node.client = ConnectionID(slot: 8, generation: 1)
         scene.node.replica.accepted(scene.node.client, on: .client, as: member, now: scene.node.now)
         var hello: [UInt8] = []
         ClientHello(instance: ClientInstance(3), proof: .verifiedByMember(member)).encodeFrame(into: &hello)
         scene.node.receiveFromClient(hello)
         scene.open(1, .verifiedByMember(member))
-        #expect(try scene.turn() == [0: [.identified("node/1"), .refused(.kind)]])
+        XCTAssertEqual(try scene.turn(), [0: [.identified("node/1"), .refused(.kind)]])
     }
 
-    @Test func channelHasOnlyTheRightsOfItsCredential() throws {
+    func testChannelHasOnlyTheRightsOfItsCredential() throws {
         var scene = try Scene()
         try scene.openBoth()
         scene.request(.rights, on: 1)
         scene.open(3, .credential([9]))
-        #expect(try scene.turn() == [1: [.response(.invalidRequest)], 3: [.refused(.authentication), .closed]])
+        XCTAssertEqual(try scene.turn(), [1: [.response(.invalidRequest)], 3: [.refused(.authentication), .closed]])
     }
 
-    @Test func numberOfAChannelMeansNothingOnAnotherConnection() throws {
+    func testNumberOfAChannelMeansNothingOnAnotherConnection() throws {
         var scene = try Scene()
         try scene.openBoth()
         try scene.connect(5, as: "admin/gateway")
         scene.request(.status, on: 1)
         scene.send(.close, 2)
-        #expect(try scene.turn().isEmpty && scene.node.replica.channelCount == 2)
+        assertEmpty(try scene.turn())
+        XCTAssertEqual(scene.node.replica.channelCount, 2)
     }
 
-    @Test func blockEndsOnlyItsChannel() throws {
+    func testBlockEndsOnlyItsChannel() throws {
         var scene = try Scene()
         try scene.openBoth()
         scene.administer(.changeRights(.block("client/1")))
@@ -202,42 +205,44 @@ struct ChannelTests {
     }
 
     /// A node without a leader may have missed the unblock.
-    @Test(arguments: [true, false]) func blockIsFinalOnlyAtACurrentNode(hasLeader: Bool) throws {
-        var scene = try Scene()
-        scene.administer(.changeRights(.block("client/1")))
-        if !hasLeader {
-            // The next entry records on disk that the block is committed.
-            scene.administer(.changeRights(.block("client/other")))
-            let (configuration, now) = (scene.node.replica.configuration, scene.node.now)
-            scene.node.replica = try Replica.open(configuration, disk: &scene.node.disk, seed: 8, now: now)
-            try scene.connect(4, as: "admin/gateway")
-            #expect(Identity("client/1").map(scene.node.replica.isBlocked) == true)
+    func testBlockIsFinalOnlyAtACurrentNode() {
+        forEachCase([true, false]) { hasLeader in
+            var scene = try Scene()
+            scene.administer(.changeRights(.block("client/1")))
+            if !hasLeader {
+                // The next entry records on disk that the block is committed.
+                scene.administer(.changeRights(.block("client/other")))
+                let (configuration, now) = (scene.node.replica.configuration, scene.node.now)
+                scene.node.replica = try Replica.open(configuration, disk: &scene.node.disk, seed: 8, now: now)
+                try scene.connect(4, as: "admin/gateway")
+                XCTAssertEqual(Identity("client/1").map(scene.node.replica.isBlocked), true)
+            }
+            scene.open(1, .credential([1]))
+            XCTAssertEqual(try scene.turn()[1], [.refused(hasLeader ? .authentication : .notReady), .closed])
         }
-        scene.open(1, .credential([1]))
-        #expect(try scene.turn()[1] == [.refused(hasLeader ? .authentication : .notReady), .closed])
     }
 
-    @Test func revocationEndsOnlyItsChannel() throws {
+    func testRevocationEndsOnlyItsChannel() throws {
         var scene = try Scene()
         try scene.openBoth()
         scene.administer(.changeCredentials(.revoke(scene.credentials[0])))
         try scene.expectOnlyFirstEnded(with: [.refused(.authentication)])
     }
 
-    @Test func watchThatLosesItsRightEndsOnlyItsChannel() throws {
+    func testWatchThatLosesItsRightEndsOnlyItsChannel() throws {
         var scene = try Scene()
         try scene.openBoth()
         var body: [UInt8] = []
         WatchRequest.encode(.prefix("jobs/"), after: nil, into: &body)
         for number in [1, 2] as [UInt64] { scene.request(.watch, body, on: number) }
-        #expect(try scene.turn() == [1: [.response(.watchStarted)], 2: [.response(.watchStarted)]])
+        XCTAssertEqual(try scene.turn(), [1: [.response(.watchStarted)], 2: [.response(.watchStarted)]])
         let rule = RightsRule(identity: "client/2", right: .read, prefix: "jobs/")
         scene.administer(.changeRights(.setRules([rule], replacing: 0)))
         try scene.expectOnlyFirstEnded(with: [])
-        #expect(scene.node.replica.watchCount == 1)
+        XCTAssertEqual(scene.node.replica.watchCount, 1)
     }
 
-    @Test func invalidBytesEndOnlyTheirChannel() throws {
+    func testInvalidBytesEndOnlyTheirChannel() throws {
         var (ping, nested): ([UInt8], [UInt8]) = ([], [])
         Ping(correlation: CorrelationID(1)).encodeFrame(into: &ping)
         ChannelHeader(.close, number: 2).encodeFrame(into: &nested)
@@ -255,42 +260,44 @@ struct ChannelTests {
     }
 
     /// A gateway would take the refusal of a channel for that of its caller.
-    @Test func blockOfTheGatewayEndsItsChannelsWithoutRefusingThem() throws {
+    func testBlockOfTheGatewayEndsItsChannelsWithoutRefusingThem() throws {
         var scene = try Scene()
         try scene.openBoth()
         scene.administer(.changeRights(.block("admin/gateway")))
-        #expect(try scene.turn() == [0: [.refused(.authentication)]] && scene.node.replica.channelCount == 0)
+        XCTAssertEqual(try scene.turn(), [0: [.refused(.authentication)]])
+        XCTAssertEqual(scene.node.replica.channelCount, 0)
     }
 
-    @Test func openingIsLimitedInEachTurnAndTakesNoConnections() throws {
+    func testOpeningIsLimitedInEachTurnAndTakesNoConnections() throws {
         var scene = try Scene(gateway: "node/1")
         let (connections, share) = (scene.node.replica.clientConnectionCount, ReplicaLimits.channelHandshakes * 3 / 4)
         scene.openAsMember(1...UInt64(share) + 1)
-        #expect(try scene.turn()[UInt64(share) + 1] == [.refused(.tooManyConnections), .closed])
-        #expect(scene.node.replica.channelCount == share && scene.node.replica.clientConnectionCount == connections)
+        XCTAssertEqual(try scene.turn()[UInt64(share) + 1], [.refused(.tooManyConnections), .closed])
+        XCTAssertEqual(scene.node.replica.channelCount, share)
+        XCTAssertEqual(scene.node.replica.clientConnectionCount, connections)
         scene.open(5_000, .credential([1]))
-        #expect(try scene.turn() == [5_000: [.identified("client/1")]])
+        XCTAssertEqual(try scene.turn(), [5_000: [.identified("client/1")]])
         scene.node.replica.closed(scene.node.client, now: scene.node.now)
-        #expect(scene.node.replica.channelCount == 0)
+        XCTAssertEqual(scene.node.replica.channelCount, 0)
     }
 
-    @Test func credentialHasFewChannelsOnEachConnection() throws {
+    func testCredentialHasFewChannelsOnEachConnection() throws {
         var scene = try Scene()
         let extra = UInt64(ReplicaLimits.channelsPerCredential) + 1
         for slot in [5, 6] {
             try scene.connect(slot, as: "admin/gateway")
             for number in 1...extra { scene.open(number, .credential([1])) }
             let refused = try scene.turn().filter { $0.value != [.identified("client/1")] }
-            #expect(refused == [extra: [.refused(.tooManyConnections), .closed]])
+            XCTAssertEqual(refused, [extra: [.refused(.tooManyConnections), .closed]])
         }
         scene.send(.close, 1)
         scene.open(extra, .credential([1]))
-        #expect(try scene.turn() == [extra: [.identified("client/1")]])
+        XCTAssertEqual(try scene.turn(), [extra: [.identified("client/1")]])
         scene.node.replica.closed(scene.node.client, now: scene.node.now)
-        #expect(scene.node.replica.channelCount == ReplicaLimits.channelsPerCredential)
+        XCTAssertEqual(scene.node.replica.channelCount, ReplicaLimits.channelsPerCredential)
     }
 
-    @Test func idleChannelsDoNotLockOthersOut() throws {
+    func testIdleChannelsDoNotLockOthersOut() throws {
         var scene = try Scene()
         scene.node.replica.output.channels = ChannelTable(capacity: 16)
         var admitted: [Int] = []
@@ -299,48 +306,53 @@ struct ChannelTests {
             for number in 1...8 as ClosedRange<UInt8> { scene.open(UInt64(number), .credential([1 + number % 2])) }
             admitted.append(try scene.turn().count { $0.value.count == 1 })
         }
-        #expect(admitted[0] == 8 && admitted[2] >= 3 && scene.node.replica.channelCount <= 16)
+        XCTAssertEqual(admitted[0], 8)
+        XCTAssertGreaterThanOrEqual(admitted[2], 3)
+        XCTAssertLessThanOrEqual(scene.node.replica.channelCount, 16)
     }
 
-    @Test func recheckOfChannelsCountsAsWorkOfTheTurn() throws {
+    func testRecheckOfChannelsCountsAsWorkOfTheTurn() throws {
         var scene = try Scene(gateway: "node/1")
         scene.openAsMember(1...100)
         let before = scene.node.replica.turn.applyWork
         scene.node.replica.enforceProofs()
         scene.node.replica.enforceRights()
-        #expect(scene.node.replica.turn.applyWork - before >= 200 * ReplicaLimits.recheckWork)
+        XCTAssertGreaterThanOrEqual(scene.node.replica.turn.applyWork - before, 200 * ReplicaLimits.recheckWork)
     }
 
     enum Exit: CaseIterable { case closeCarrier, closeChannel, violateProtocol }
 
-    @Test(arguments: Exit.allCases) func leavingDuringTheCheckOfACredentialIsLogged(exit: Exit) throws {
-        var scene = try Scene()
-        scene.open(1, .credential([9]))
-        for case .hashCredential(let id, _) in scene.node.replica.effects {
-            scene.node.replica.credentialHashed(id, try Scene.hash([9]))
+    func testLeavingDuringTheCheckOfACredentialIsLogged() {
+        forEachCase(Exit.allCases) { exit in
+            var scene = try Scene()
+            scene.open(1, .credential([9]))
+            for case .hashCredential(let id, _) in scene.node.replica.effects {
+                scene.node.replica.credentialHashed(id, try Scene.hash([9]))
+            }
+            let carrier = scene.node.client
+            switch exit {
+            case .closeCarrier: scene.node.replica.closed(carrier, now: scene.node.now)
+            case .closeChannel: scene.send(.close, 1)
+            case .violateProtocol:
+                var ping: [UInt8] = []
+                Ping(correlation: CorrelationID(1)).encodeFrame(into: &ping)
+                scene.send(.data, 1, ping)
+            }
+            XCTAssertEqual(
+                scene.node.replica.effects.count { if case .logRefusal(carrier, _) = $0 { true } else { false } }, 1)
         }
-        let carrier = scene.node.client
-        switch exit {
-        case .closeCarrier: scene.node.replica.closed(carrier, now: scene.node.now)
-        case .closeChannel: scene.send(.close, 1)
-        case .violateProtocol:
-            var ping: [UInt8] = []
-            Ping(correlation: CorrelationID(1)).encodeFrame(into: &ping)
-            scene.send(.data, 1, ping)
-        }
-        #expect(scene.node.replica.effects.count { if case .logRefusal(carrier, _) = $0 { true } else { false } } == 1)
     }
 
-    @Test func futureIndexDoesNotMakeANodeLookUnhealthy() throws {
+    func testFutureIndexDoesNotMakeANodeLookUnhealthy() throws {
         var node = try Scene().node
         let applied = node.replica.appliedIndex
-        #expect(node.replica.refusal(ofLocalReadAt: applied, now: node.now) == nil)
-        #expect(node.replica.refusal(ofLocalReadAt: applied.next, now: node.now)?.scope == .request)
+        XCTAssertNil(node.replica.refusal(ofLocalReadAt: applied, now: node.now))
+        XCTAssertEqual(node.replica.refusal(ofLocalReadAt: applied.next, now: node.now)?.scope, .request)
         node.replica.stop(now: node.now)
-        #expect(node.replica.refusal(ofLocalReadAt: applied.next, now: node.now)?.scope == .node)
+        XCTAssertEqual(node.replica.refusal(ofLocalReadAt: applied.next, now: node.now)?.scope, .node)
     }
 
-    @Test func pausedReadsResumeOnlyWithWhatTheyWaitFor() throws {
+    func testPausedReadsResumeOnlyWithWhatTheyWaitFor() throws {
         var scene = try Scene()
         scene.fillPage()
         try scene.openBoth()
@@ -348,27 +360,29 @@ struct ChannelTests {
         _ = try scene.turn()
         scene.node.replica.setBackpressure(on: scene.node.client, true)
         scene.list(on: 2)
-        #expect(try scene.turn().isEmpty && scene.node.replica.reads.pausedCount == 3)
+        assertEmpty(try scene.turn())
+        XCTAssertEqual(scene.node.replica.reads.pausedCount, 3)
         scene.node.replica.setBackpressure(on: scene.node.client, false)
-        #expect(scene.node.replica.reads.pausedCount == 2)
-        #expect(try scene.turn() == [2: [.response(.page)]])
+        XCTAssertEqual(scene.node.replica.reads.pausedCount, 2)
+        XCTAssertEqual(try scene.turn(), [2: [.response(.page)]])
         scene.send(.close, 1)
-        #expect(try scene.turn().isEmpty && scene.node.replica.reads.count == 0)
+        assertEmpty(try scene.turn())
+        XCTAssertEqual(scene.node.replica.reads.count, 0)
     }
 
-    @Test func channelThatIsBehindWaitsAndOthersDoNot() throws {
+    func testChannelThatIsBehindWaitsAndOthersDoNot() throws {
         var scene = try Scene()
         scene.fillPage()
         try scene.openBoth()
         for number in [1, 1, 2] as [UInt64] { scene.list(on: number) }
-        #expect(try scene.turn() == [1: [.response(.page)], 2: [.response(.page)]])
+        XCTAssertEqual(try scene.turn(), [1: [.response(.page)], 2: [.response(.page)]])
         scene.list(isStale: true, on: 1)
-        #expect(try scene.turn() == [1: [.response(.refused)]])
+        XCTAssertEqual(try scene.turn(), [1: [.response(.refused)]])
         for _ in 0..<8 { scene.send(.acknowledge, 1) }
-        #expect(try scene.turn() == [1: [.response(.page)]])
+        XCTAssertEqual(try scene.turn(), [1: [.response(.page)]])
     }
 
-    @Test func burstClosesTheChannelsThatCauseIt() throws {
+    func testBurstClosesTheChannelsThatCauseIt() throws {
         var scene = try Scene(gateway: "node/1")
         scene.fillPage()
         try scene.openBoth()
@@ -380,8 +394,9 @@ struct ChannelTests {
             scene.list(isStale: true, on: number)
             answers.append(try scene.turn()[number] ?? [])
         }
-        #expect(answers.first == [.response(.page)] && answers.last == [.closed])
+        XCTAssertEqual(answers.first, [.response(.page)])
+        XCTAssertEqual(answers.last, [.closed])
         scene.request(.status, on: 2)
-        #expect(try scene.turn() == [2: [.response(.status)]])
+        XCTAssertEqual(try scene.turn(), [2: [.response(.status)]])
     }
 }

@@ -4,32 +4,34 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct CommandTests {
-    @Test func tokenIsTheIndexOfTheAcquire() throws {
+final class CommandTests: XCTestCase {
+    func testTokenIsTheIndexOfTheAcquire() throws {
         var node = try SingleNode()
         let before = node.replica.appliedIndex
-        let response = try #require(try node.acquire("jobs/a", sequence: 1))
+        let response = try XCTUnwrap(try node.acquire("jobs/a", sequence: 1))
         guard case .acquired(let claim, .holding(let token, let validFor)) = try response.outcome().0 else {
-            Issue.record("not granted")
+            XCTFail("not granted")
             return
         }
-        #expect(token.rawValue == claim.rawValue && claim.rawValue == before.next.rawValue)
-        #expect(validFor == .seconds(10))
+        XCTAssertEqual(token.rawValue, claim.rawValue)
+        XCTAssertEqual(claim.rawValue, before.next.rawValue)
+        XCTAssertEqual(validFor, .seconds(10))
     }
 
-    @Test func commandsAreAnsweredOnlyOnceDurable() throws {
+    func testCommandsAreAnsweredOnlyOnceDurable() throws {
         var node = try SingleNode()
         node.isDiskWorking = false
-        #expect(try node.acquire("jobs/a", sequence: 1) == nil)
+        XCTAssertNil(try node.acquire("jobs/a", sequence: 1))
         node.time += 1_000_000
         node.runTurn()
-        #expect(try node.takeResponses().isEmpty)
-        #expect(node.replica.machine.claimCount == 0)
+        assertEmpty(try node.takeResponses())
+        XCTAssertEqual(node.replica.machine.claimCount, 0)
     }
 
-    @Test func renewalsOfOneTurnShareAnEntry() throws {
+    func testRenewalsOfOneTurnShareAnEntry() throws {
         var node = try SingleNode()
         var claims: [ClaimID] = []
         for sequence in 1...3 as ClosedRange<UInt64> {
@@ -38,7 +40,7 @@ struct CommandTests {
             else { continue }
             claims.append(claim)
         }
-        try #require(claims.count == 3)
+        try requireEqual(claims.count, 3)
         let before = node.replica.appliedIndex
         for (position, claim) in claims.enumerated() {
             node.receiveFromClient(node.frame(.renew([Renewal(claimID: claim)]), correlation: UInt64(100 + position)))
@@ -48,33 +50,33 @@ struct CommandTests {
             node.frame(.renew([Renewal(claimID: ClaimID(999_999)), Renewal(claimID: claims[0])]), correlation: 103))
         node.runTurn()
         let responses = try node.takeResponses()
-        #expect(node.replica.appliedIndex == before.next)
-        #expect(responses.map(\.header.correlation.rawValue) == [100, 101, 102, 103])
+        XCTAssertEqual(node.replica.appliedIndex, before.next)
+        XCTAssertEqual(responses.map(\.header.correlation.rawValue), [100, 101, 102, 103])
         let statuses = try responses.map { try $0.outcome().1 }
-        #expect(statuses.map(\.count) == [1, 1, 1, 2])
-        #expect(statuses[3][0] == .unknown)
+        XCTAssertEqual(statuses.map(\.count), [1, 1, 1, 2])
+        XCTAssertEqual(statuses[3][0], .unknown)
         for status in statuses.prefix(3).joined() {
             guard case .holding = status else {
-                Issue.record("a claim was not renewed: \(status)")
+                XCTFail("a claim was not renewed: \(status)")
                 continue
             }
         }
     }
 
-    @Test func emptyRenewalGetsAnEmptyResponse() throws {
+    func testEmptyRenewalGetsAnEmptyResponse() throws {
         var node = try SingleNode()
         guard case .acquired(let claim, _)? = try node.acquire("jobs/a", sequence: 1)?.outcome().0 else {
-            Issue.record("not granted")
+            XCTFail("not granted")
             return
         }
         node.receiveFromClient(node.frame(.renew([Renewal(claimID: claim)]), correlation: 100))
         node.receiveFromClient(node.frame(.renew([]), correlation: 101))
         node.runTurn()
         let statuses = try node.takeResponses().map { try $0.outcome().1 }
-        #expect(statuses.map(\.count) == [1, 0])
+        XCTAssertEqual(statuses.map(\.count), [1, 0])
     }
 
-    @Test func longIdleClusterAcceptsTheFirstCommand() throws {
+    func testLongIdleClusterAcceptsTheFirstCommand() throws {
         var node = try SingleNode()
         // Longer than requests are remembered, in steps that the log clock counts in full.
         for _ in 0..<8_000 {
@@ -82,17 +84,17 @@ struct CommandTests {
             node.runTurn()
         }
         guard case .acquired? = try node.acquire("jobs/a", sequence: 1)?.outcome().0 else {
-            Issue.record("a new request was refused")
+            XCTFail("a new request was refused")
             return
         }
     }
 
-    @Test func invalidRequestKeepsTheConnection() throws {
+    func testInvalidRequestKeepsTheConnection() throws {
         var node = try SingleNode()
-        let response = try #require(try node.acquire("a\u{7}b", sequence: 1))
-        #expect(response.header.kind == .invalidRequest)
+        let response = try XCTUnwrap(try node.acquire("a\u{7}b", sequence: 1))
+        XCTAssertEqual(response.header.kind, .invalidRequest)
         var reader = ByteReader(response.body.span.bytes)
-        #expect(try LeaseError(decoding: &reader) == .nameInvalid)
+        XCTAssertEqual(try LeaseError(decoding: &reader), .nameInvalid)
         // An unknown command in a valid frame.
         var bytes: [UInt8] = []
         let header = ClientRequestHeader(correlation: CorrelationID(7), timeout: .seconds(1), operation: .command)
@@ -100,16 +102,17 @@ struct CommandTests {
         _ = header.encodeFrame(body: nonsense.span.bytes, into: &bytes)
         node.receiveFromClient(bytes)
         node.runTurn()
-        let refused = try #require(try node.takeResponses().first)
-        #expect(refused.header.kind == .refused && refused.header.correlation == CorrelationID(7))
-        #expect(try node.acquire("jobs/fine", sequence: 2)?.header.kind == .outcome)
+        let refused = try XCTUnwrap(try node.takeResponses().first)
+        XCTAssertEqual(refused.header.kind, .refused)
+        XCTAssertEqual(refused.header.correlation, CorrelationID(7))
+        XCTAssertEqual(try node.acquire("jobs/fine", sequence: 2)?.header.kind, .outcome)
     }
 
     /// A resource relies on the remaining time, even if no entry has advanced the log time since the grant.
-    @Test func tokenStatusCountsTheTimeSinceTheLastEntry() throws {
+    func testTokenStatusCountsTheTimeSinceTheLastEntry() throws {
         var node = try SingleNode()
         guard case .acquired(_, .holding(let token, _))? = try node.acquire("jobs/a", sequence: 1)?.outcome().0 else {
-            Issue.record("not granted")
+            XCTFail("not granted")
             return
         }
         for _ in 0..<30 {
@@ -118,52 +121,53 @@ struct CommandTests {
         }
         var body: [UInt8] = []
         TokenRequest.encode(name: "jobs/a", token: token, into: &body)
-        let response = try #require(try node.request(.token, body))
+        let response = try XCTUnwrap(try node.request(.token, body))
         guard case .current(let validFor, 1) = try TokenResponse(decoding: response.body.span.bytes).validity else {
-            Issue.record("not current")
+            XCTFail("not current")
             return
         }
-        #expect(validFor <= .milliseconds(9_700) && validFor > .seconds(9))
+        XCTAssertLessThanOrEqual(validFor, .milliseconds(9_700))
+        XCTAssertGreaterThan(validFor, .seconds(9))
     }
 
     /// It would not fit into any message to a peer, so no later entry could be committed.
-    @Test func oversizedCommandIsNotProposed() throws {
+    func testOversizedCommandIsNotProposed() throws {
         var node = try SingleNode()
         let before = node.replica.appliedIndex
         let long = String(repeating: "n", count: 65_000)
         let renewals = (1...16).map { Renewal(claimID: ClaimID($0), name: long) }
         node.receiveFromClient(node.frame(.renew(renewals), correlation: 7))
         node.runTurn()
-        let response = try #require(try node.takeResponses().first)
-        #expect(try response.refusal().code == .malformed)
-        #expect(node.replica.appliedIndex == before)
-        #expect(try node.acquire("jobs/fine", sequence: 2)?.header.kind == .outcome)
+        let response = try XCTUnwrap(try node.takeResponses().first)
+        XCTAssertEqual(try response.refusal().code, .malformed)
+        XCTAssertEqual(node.replica.appliedIndex, before)
+        XCTAssertEqual(try node.acquire("jobs/fine", sequence: 2)?.header.kind, .outcome)
     }
 
     /// A message may have other entries before the longest one.
-    @Test func longestCommandFitsIntoAnAppendMessage() {
+    func testLongestCommandFitsIntoAnAppendMessage() {
         let others = RaftConfiguration(id: NodeID(1), incarnation: Incarnation(1)).maxAppendBytes
-        #expect(others + ReplicaLimits.commandBytes < WireLimits.appendBytes)
-        #expect(ReplicaLimits.renewalEntryBytes < ReplicaLimits.commandBytes)
+        XCTAssertLessThan(others + ReplicaLimits.commandBytes, WireLimits.appendBytes)
+        XCTAssertLessThan(ReplicaLimits.renewalEntryBytes, ReplicaLimits.commandBytes)
         let text = String(repeating: "n", count: 255)
         var bytes: [UInt8] = []
         Command.renew((1...1_000).map { Renewal(claimID: ClaimID($0), name: text, identity: text) }).encode(
             into: &bytes)
-        #expect(bytes.count <= ReplicaLimits.commandBytes)
+        XCTAssertLessThanOrEqual(bytes.count, ReplicaLimits.commandBytes)
     }
 
-    @Test func clientLimitReservesDescriptors() {
+    func testClientLimitReservesDescriptors() {
         for descriptors in [600, 1_024, 4_096, 10_240, 65_536] {
             let clients = ReplicaLimits.clientConnections(descriptors: descriptors)
-            #expect(
-                clients >= 64
-                    && clients + ReplicaLimits.refusedConnections + ReplicaLimits.peerConnections + 200 <= descriptors)
+            XCTAssertGreaterThanOrEqual(clients, 64)
+            XCTAssertLessThanOrEqual(
+                clients + ReplicaLimits.refusedConnections + ReplicaLimits.peerConnections + 200, descriptors)
         }
-        #expect(ReplicaLimits.clientConnections(descriptors: .max) == ReplicaLimits.clientConnections)
-        #expect(ReplicaLimits.clientConnections(memoryBytes: 2 << 30) == 10_922)
+        XCTAssertEqual(ReplicaLimits.clientConnections(descriptors: .max), ReplicaLimits.clientConnections)
+        XCTAssertEqual(ReplicaLimits.clientConnections(memoryBytes: 2 << 30), 10_922)
     }
 
-    @Test func invalidFrameClosesTheConnection() throws {
+    func testInvalidFrameClosesTheConnection() throws {
         var node = try SingleNode()
         var bytes = node.frame(.renew([Renewal(claimID: ClaimID(1))]), correlation: 1)
         bytes[bytes.count - 1] ^= 1
@@ -173,14 +177,14 @@ struct CommandTests {
         for effect in node.replica.effects {
             if case .close(node.client) = effect { isClosed = true }
         }
-        #expect(isClosed)
+        XCTAssertTrue(isClosed)
         node.runTurn()
         _ = try node.takeResponses()
-        let error = try #require(node.otherFrames.first { $0.0 == .connectionError })
-        #expect(try ConnectionErrorMessage(decoding: error.1.span.bytes).code == .checksum)
+        let error = try XCTUnwrap(node.otherFrames.first { $0.0 == .connectionError })
+        XCTAssertEqual(try ConnectionErrorMessage(decoding: error.1.span.bytes).code, .checksum)
     }
 
-    @Test func claimExpiresExactlyAtItsDeadline() throws {
+    func testClaimExpiresExactlyAtItsDeadline() throws {
         var node = try SingleNode()
         _ = try node.acquire("jobs/a", ttl: .seconds(2), sequence: 1)
         // With frequent turns, the log clock is as fast as the monotonic clock.
@@ -188,20 +192,20 @@ struct CommandTests {
             node.time += 10_000_000
             node.runTurn()
         }
-        #expect(try node.acquire("jobs/a", sequence: 2)?.outcome().0.isHeld == true)
+        XCTAssertEqual(try node.acquire("jobs/a", sequence: 2)?.outcome().0.isHeld, true)
         node.time += 10_000_000
         node.runTurn()
         guard case .acquired? = try node.acquire("jobs/a", sequence: 3)?.outcome().0 else {
-            Issue.record("an expired claim still holds the lease")
+            XCTFail("an expired claim still holds the lease")
             return
         }
     }
 
-    @Test func lowDiskRefusesOnlyAcquires() throws {
+    func testLowDiskRefusesOnlyAcquires() throws {
         var node = try SingleNode(journalBytesMax: 1 << 20)
         guard case .acquired(let claim, _)? = try node.acquire("jobs/kept", ttl: .seconds(60), sequence: 1)?.outcome().0
         else {
-            Issue.record("not granted")
+            XCTFail("not granted")
             return
         }
         var refused: SingleNode.Response?
@@ -210,14 +214,14 @@ struct CommandTests {
             guard let response = try node.acquire("jobs/kept", sequence: sequence) else { continue }
             if response.header.kind == .refused { refused = response }
         }
-        let response = try #require(refused)
-        #expect(try Refusal(decoding: response.body.span.bytes).code == .diskLow)
+        let response = try XCTUnwrap(refused)
+        XCTAssertEqual(try Refusal(decoding: response.body.span.bytes).code, .diskLow)
 
         node.receiveFromClient(node.frame(.renew([Renewal(claimID: claim)]), correlation: 90_000))
         node.runTurn()
-        let renewal = try #require(try node.takeResponses().first)
+        let renewal = try XCTUnwrap(try node.takeResponses().first)
         guard case .holding? = try renewal.outcome().1.first else {
-            Issue.record("a renewal was refused because the disk is low")
+            XCTFail("a renewal was refused because the disk is low")
             return
         }
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(90_001))
@@ -225,15 +229,15 @@ struct CommandTests {
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime)
         node.receiveFromClient(node.frame(Command(header, .release(ClaimReference(id: claim))), correlation: 90_001))
         node.runTurn()
-        let release = try #require(try node.takeResponses().first)
-        #expect(try release.outcome().0 == .released(claim: claim, .released))
+        let release = try XCTUnwrap(try node.takeResponses().first)
+        XCTAssertEqual(try release.outcome().0, .released(claim: claim, .released))
     }
 
-    @Test func trap46_pausedLeaderExpiresNoLeases() throws {
+    func testTrap46_pausedLeaderExpiresNoLeases() throws {
         var node = try SingleNode()
         _ = try node.acquire("jobs/a", ttl: .seconds(2), sequence: 1)
         node.time += 60_000_000_000
-        #expect(try node.acquire("jobs/a", sequence: 2)?.outcome().0.isHeld == true)
+        XCTAssertEqual(try node.acquire("jobs/a", sequence: 2)?.outcome().0.isHeld, true)
     }
 }
 

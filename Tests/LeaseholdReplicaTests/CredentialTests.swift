@@ -4,24 +4,24 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 /// How a node identifies clients by their credentials.
-@Suite struct CredentialTests {
+final class CredentialTests: XCTestCase {
     private let administrator = ConnectionID(slot: 3, generation: 1)
 
     /// A node with an administrator.
     private func node() throws -> SingleNode {
         var node = try SingleNode()
         node.client = administrator
-        node.connectClient(as: try #require(Identity("admin/ana")))
+        node.connectClient(as: try XCTUnwrap(Identity("admin/ana")))
         return node
     }
 
     private func hash(_ secret: UInt8) throws -> CredentialHash {
         let bytes = [UInt8](repeating: secret, count: CredentialHash.byteCount)
         let hash = CredentialHash(bytes.span.bytes)
-        return try #require(hash)
+        return try XCTUnwrap(hash)
     }
 
     private func change(_ change: CredentialChange, sequence: UInt64, _ node: inout SingleNode) throws -> Outcome {
@@ -32,7 +32,7 @@ import Testing
         node.client = administrator
         node.receiveFromClient(node.frame(Command(header, .changeCredentials(change)), correlation: 7))
         node.runTurn()
-        return try #require(try node.takeResponses().first).outcome().0
+        return try XCTUnwrap(try node.takeResponses().first).outcome().0
     }
 
     /// What a client learns from the handshake.
@@ -76,41 +76,41 @@ import Testing
         return try answer(&node)
     }
 
-    @Test func credentialIdentifiesItsClientUntilItIsRevoked() throws {
+    func testCredentialIdentifiesItsClientUntilItIsRevoked() throws {
         var node = try node()
         guard
             case .credential(.created(let id)) = try change(
                 .create(try hash(1), identity: "client/worker", note: ""), sequence: 1, &node)
         else {
-            Issue.record("no credential was created")
+            XCTFail("no credential was created")
             return
         }
-        #expect(try connect(5, .credential, hash: hash(1), &node) == .identified("client/worker"))
-        #expect(try connect(6, .credential, hash: hash(2), &node) == .refused(.authentication))
+        XCTAssertEqual(try connect(5, .credential, hash: hash(1), &node), .identified("client/worker"))
+        XCTAssertEqual(try connect(6, .credential, hash: hash(2), &node), .refused(.authentication))
         // The credential takes precedence over the certificate, and replaces a missing one.
-        let other = try #require(Identity("client/other"))
-        #expect(try connect(7, .credential, as: other, hash: hash(1), &node) == .identified("client/worker"))
-        #expect(try connect(8, .credential, as: nil, hash: hash(1), &node) == .identified("client/worker"))
-        #expect(try connect(9, .none, as: nil, &node) == .refused(.authentication))
+        let other = try XCTUnwrap(Identity("client/other"))
+        XCTAssertEqual(try connect(7, .credential, as: other, hash: hash(1), &node), .identified("client/worker"))
+        XCTAssertEqual(try connect(8, .credential, as: nil, hash: hash(1), &node), .identified("client/worker"))
+        XCTAssertEqual(try connect(9, .none, as: nil, &node), .refused(.authentication))
         let before = node.replica.clientConnectionCount
         guard case .credential(.revoked) = try change(.revoke(id), sequence: 2, &node) else {
-            Issue.record("the credential was not revoked")
+            XCTFail("the credential was not revoked")
             return
         }
-        #expect(node.replica.clientConnectionCount == before - 3)
-        #expect(try connect(10, .credential, hash: hash(1), &node) == .refused(.authentication))
+        XCTAssertEqual(node.replica.clientConnectionCount, before - 3)
+        XCTAssertEqual(try connect(10, .credential, hash: hash(1), &node), .refused(.authentication))
     }
 
     /// The node cannot tell whether the credential is wrong or new.
-    @Test func withoutLeaderUnknownCredentialsAreNotCalledWrong() throws {
+    func testWithoutLeaderUnknownCredentialsAreNotCalledWrong() throws {
         var node = try node()
         let configuration = node.replica.configuration
         node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
-        #expect(!node.replica.isLeader)
-        #expect(try connect(5, .credential, hash: hash(1), &node) == .refused(.notReady))
+        XCTAssertFalse(node.replica.isLeader)
+        XCTAssertEqual(try connect(5, .credential, hash: hash(1), &node), .refused(.notReady))
     }
 
-    @Test func laggingNodeCatchesUpBeforeItRefusesACredential() throws {
+    func testLaggingNodeCatchesUpBeforeItRefusesACredential() throws {
         var scene = try ForwardingTests.Scene()
         scene.sent.removeAll()
         scene.follower.node.client = ConnectionID(slot: 30, generation: 1)
@@ -123,41 +123,43 @@ import Testing
         scene.turn()
         let next = scene.follower.node.replica.appliedIndex.next
         try scene.answerReadIndex(next)
-        #expect(try answer(&scene.follower.node) == .nothing)
+        XCTAssertEqual(try answer(&scene.follower.node), .nothing)
         scene.follower.send(.empty, isCommitted: true)
-        #expect(scene.follower.node.replica.appliedIndex == next)
-        #expect(try answer(&scene.follower.node) == .refused(.authentication))
+        XCTAssertEqual(scene.follower.node.replica.appliedIndex, next)
+        XCTAssertEqual(try answer(&scene.follower.node), .refused(.authentication))
     }
 
-    @Test func onlyMembersActForOthers() throws {
+    func testOnlyMembersActForOthers() throws {
         var node = try node()
         let name = Array("client/browser".utf8)
-        let member = try #require(Identity("node/1"))
-        #expect(try connect(5, .member, name, as: member, &node) == .identified("client/browser"))
-        #expect(try connect(6, .member, [], as: member, &node) == .refused(.malformed))
+        let member = try XCTUnwrap(Identity("node/1"))
+        XCTAssertEqual(try connect(5, .member, name, as: member, &node), .identified("client/browser"))
+        XCTAssertEqual(try connect(6, .member, [], as: member, &node), .refused(.malformed))
         // A lagging node may not know a new member yet.
-        #expect(try connect(19, .member, name, as: Identity("node/9"), &node) == .refused(.notReady))
+        XCTAssertEqual(try connect(19, .member, name, as: Identity("node/9"), &node), .refused(.notReady))
         for (slot, other) in ["client/worker", "admin/ana", ""].enumerated() {
-            let identity = try #require(Identity(other))
-            #expect(try connect(7 + slot, .member, name, as: identity, &node) == .refused(.authentication), "\(other)")
+            let identity = try XCTUnwrap(Identity(other))
+            XCTAssertEqual(
+                try connect(7 + slot, .member, name, as: identity, &node), .refused(.authentication), "\(other)")
         }
-        #expect(try connect(20, .member, name, as: nil, &node) == .refused(.authentication))
+        XCTAssertEqual(try connect(20, .member, name, as: nil, &node), .refused(.authentication))
     }
 
-    @Test func eachCredentialEndsItsConnectionsWhenItExpires() throws {
+    func testEachCredentialEndsItsConnectionsWhenItExpires() throws {
         var node = try node()
         for number in [1, 2] as [UInt8] {
             let ttl = Nanoseconds.seconds(10 * Int64(number))
             _ = try change(
                 .create(try hash(number), identity: "client/a", note: "", ttl: ttl), sequence: UInt64(number), &node)
-            #expect(try connect(4 + Int(number), .credential, hash: hash(number), &node) == .identified("client/a"))
+            XCTAssertEqual(
+                try connect(4 + Int(number), .credential, hash: hash(number), &node), .identified("client/a"))
         }
         let before = node.replica.clientConnectionCount
         for (seconds, ended) in [(9, 0), (2, 1), (8, 1), (2, 2)] as [(UInt64, Int)] {
             node.time += seconds * 1_000_000_000
             node.runTurn()
-            #expect(node.replica.clientConnectionCount == before - ended)
+            XCTAssertEqual(node.replica.clientConnectionCount, before - ended)
         }
-        #expect(try connect(8, .credential, hash: hash(2), &node) == .refused(.authentication))
+        XCTAssertEqual(try connect(8, .credential, hash: hash(2), &node), .refused(.authentication))
     }
 }

@@ -3,10 +3,10 @@ import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
-import Testing
+import XCTest
 
 /// Clients that connect before the bootstrap.
-struct EarlyClientTests {
+final class EarlyClientTests: XCTestCase {
     /// Bootstraps a cluster of one, and calls `look` before and after each completion of the disk.
     private func begin(watching look: (borrowing Replica, TimeReading) throws -> Void) throws {
         var disk = SimulatedDisk()
@@ -43,33 +43,34 @@ struct EarlyClientTests {
                 try look(replica, now)
             }
         }
-        #expect(replica.isLeader)
+        XCTAssertTrue(replica.isLeader)
     }
 
     private let early = ConnectionID(slot: 4, generation: 1)
 
-    @Test func clusterIDIsHiddenUntilItIsDurable() throws {
+    func testClusterIDIsHiddenUntilItIsDurable() throws {
         var reported: [ClusterID] = []
         try begin { replica, now in
             var copy = copy replica
             let isInitialized = copy.isInitialized
             let body = copy.firstFrame(.serverHello, afterSending: [], now: now)
-            let welcome = try #require(body)
+            let welcome = try XCTUnwrap(body)
             let cluster = try ServerHello(decoding: welcome.span.bytes).cluster
-            #expect((cluster == .uninitialized) == !isInitialized)
+            XCTAssertEqual((cluster == .uninitialized), !isInitialized)
             reported.append(cluster)
         }
-        #expect(reported.first == .uninitialized && reported.last != .uninitialized)
+        XCTAssertEqual(reported.first, .uninitialized)
+        XCTAssertNotEqual(reported.last, .uninitialized)
     }
 
-    @Test func earlyClientsAreDisconnectedAfterBootstrap() throws {
+    func testEarlyClientsAreDisconnectedAfterBootstrap() throws {
         var closed = 0
         try begin { replica, _ in
             for case .close(early) in replica.effects {
-                #expect(replica.isInitialized)
+                XCTAssertTrue(replica.isInitialized)
                 closed += 1
             }
         }
-        #expect(closed >= 1)
+        XCTAssertGreaterThanOrEqual(closed, 1)
     }
 }

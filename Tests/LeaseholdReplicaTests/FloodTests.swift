@@ -3,12 +3,13 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// One identity asks for more than a node can take on.
-struct FloodTests {
+final class FloodTests: XCTestCase {
     /// A node with an administrator and three clients. Only `tenant` and `victim` have rights.
     private struct Scene {
         static let identities = ["admin/ana", "client/tenant", "client/victim", "client/nobody"]
@@ -21,7 +22,7 @@ struct FloodTests {
             }
             for identity in Self.identities {
                 node.client = connection(of: identity)
-                node.connectClient(as: try #require(Identity(identity)))
+                node.connectClient(as: try XCTUnwrap(Identity(identity)))
             }
             try allow(["client/tenant", "client/victim"])
         }
@@ -70,7 +71,7 @@ struct FloodTests {
         mutating func responses(to identity: String) throws -> [SingleNode.Response] {
             node.client = connection(of: identity)
             repeat { node.runTurn() } while node.replica.deadline <= node.now.monotonic
-            #expect(node.replica.violations() == [])
+            XCTAssertEqual(node.replica.violations(), [])
             return try node.takeResponses()
         }
 
@@ -94,39 +95,43 @@ struct FloodTests {
 
     // MARK: Shares
 
-    @Test func floodOfCommandsLeavesRoomForOthers() throws {
+    func testFloodOfCommandsLeavesRoomForOthers() throws {
         var scene = try Scene { ($0.ordinary.proposalWork, $0.urgent.proposalWork) = (400_000, 400_000) }
         let claim = try scene.claim("victim/a", as: "client/victim")
         for number in 0..<1_000 {
             scene.acquire("tenant/\(number)", as: "client/tenant")
             scene.renew(ClaimID(1), as: "client/tenant")
         }
-        #expect(scene.refusalCount(of: "client/tenant") > 1_000 && scene.node.replica.pendingProposalWork <= 600_000)
+        XCTAssertGreaterThan(scene.refusalCount(of: "client/tenant"), 1_000)
+        XCTAssertLessThanOrEqual(scene.node.replica.pendingProposalWork, 600_000)
         scene.renew(claim, as: "client/victim")
         scene.acquire("victim/b", as: "client/victim")
         scene.send(as: "admin/ana") { Command($0, .changeRights(.block("client/tenant"))) }
-        #expect(scene.refusalCount(of: "admin/ana") == 0)
-        #expect(try scene.responses(to: "client/victim").map(\.header.kind) == [.outcome, .outcome])
-        #expect(scene.node.replica.machine.rights.blocked == ["client/tenant"])
+        XCTAssertEqual(scene.refusalCount(of: "admin/ana"), 0)
+        XCTAssertEqual(try scene.responses(to: "client/victim").map(\.header.kind), [.outcome, .outcome])
+        XCTAssertEqual(scene.node.replica.machine.rights.blocked, ["client/tenant"])
     }
 
     /// A completion is charged for all waiters of its lease, even if it is refused and can be repeated.
-    @Test(arguments: [false, true]) func commandLargerThanItsQueueLeavesRoomForOthers(isQueueInUse: Bool) throws {
-        var scene = try Scene { $0.urgent.proposalWork = 50 * Work.claimChange }
-        let own = try scene.claim("victim/a", as: "client/victim")
-        let held = try scene.claim("tenant/a", as: "client/tenant")
-        let waiter = Acquire(name: "tenant/a", holder: "h", ttl: .seconds(60), wait: .forever)
-        for _ in 0..<100 { scene.send(as: "client/tenant") { Command($0, .acquire(waiter)) } }
-        _ = try scene.responses(to: "client/tenant")
-        if isQueueInUse { scene.renew(own, as: "client/victim") }
-        for _ in 0..<3 {
-            scene.send(as: "client/tenant") { Command($0, .complete(ClaimReference(id: held, name: "tenant/b"))) }
+    func testCommandLargerThanItsQueueLeavesRoomForOthers() {
+        forEachCase([false, true]) { isQueueInUse in
+            var scene = try Scene { $0.urgent.proposalWork = 50 * Work.claimChange }
+            let own = try scene.claim("victim/a", as: "client/victim")
+            let held = try scene.claim("tenant/a", as: "client/tenant")
+            let waiter = Acquire(name: "tenant/a", holder: "h", ttl: .seconds(60), wait: .forever)
+            for _ in 0..<100 { scene.send(as: "client/tenant") { Command($0, .acquire(waiter)) } }
+            _ = try scene.responses(to: "client/tenant")
+            if isQueueInUse { scene.renew(own, as: "client/victim") }
+            for _ in 0..<3 {
+                scene.send(as: "client/tenant") { Command($0, .complete(ClaimReference(id: held, name: "tenant/b"))) }
+            }
+            scene.renew(own, as: "client/victim")
+            XCTAssertEqual(scene.refusalCount(of: "client/tenant"), 2)
+            XCTAssertEqual(scene.refusalCount(of: "client/victim"), 0)
         }
-        scene.renew(own, as: "client/victim")
-        #expect(scene.refusalCount(of: "client/tenant") == 2 && scene.refusalCount(of: "client/victim") == 0)
     }
 
-    @Test func floodOfRecordsLeavesRoomForOthers() throws {
+    func testFloodOfRecordsLeavesRoomForOthers() throws {
         var scene = try Scene()
         var renewals: [(identity: String, renewal: Renewal)] = []
         for identity in ["client/tenant", "client/victim"] {
@@ -140,7 +145,8 @@ struct FloodTests {
         for ((identity, renewal), count) in zip(renewals, [1_000, 1]) {
             for _ in 0..<count { scene.send(as: identity) { _ in .renew([renewal]) } }
         }
-        #expect(try #require(try scene.responses(to: "client/victim").first).body.count > Limits.recordBytes)
+        XCTAssertGreaterThan(
+            try XCTUnwrap(try scene.responses(to: "client/victim").first).body.count, Limits.recordBytes)
         // A follower reserves room for the record, and reveals its size to no other identity.
         let sizes = try [renewals[0].renewal, Renewal(claimID: renewals[0].renewal.claimID)].map { item -> Int in
             var renewal = item
@@ -149,10 +155,11 @@ struct FloodTests {
             Command.renew([renewal]).encode(into: &body)
             return scene.node.replica.machine.heldRecordBytes(wantedBy: try CommandView(body.span.bytes), upTo: 1 << 20)
         }
-        #expect(sizes[0] > Limits.recordBytes && sizes[1] == 0)
+        XCTAssertGreaterThan(sizes[0], Limits.recordBytes)
+        XCTAssertEqual(sizes[1], 0)
     }
 
-    @Test func deniedReadsCountAgainstTheShare() throws {
+    func testDeniedReadsCountAgainstTheShare() throws {
         var scene = try Scene()
         let rules = (0..<Limits.rulesPerIdentity).map {
             RightsRule(identity: "client/tenant", right: .read, prefix: "\($0)/" + String(repeating: "a", count: 250))
@@ -161,10 +168,10 @@ struct FloodTests {
         scene.send(as: "admin/ana") { Command($0, .changeRights(.setRules(rules, replacing: version))) }
         _ = try scene.responses(to: "admin/ana")
         for _ in 0..<200 { scene.send(.get, get("b", isStale: true), as: "client/tenant") }
-        #expect((1 << 20..<ReplicaLimits.localReadBytesPerTurn).contains(scene.node.replica.outgoing.count))
+        assertContains((1 << 20..<ReplicaLimits.localReadBytesPerTurn), scene.node.replica.outgoing.count)
     }
 
-    @Test func readsOfSettingsAreChargedForTheQuotas() throws {
+    func testReadsOfSettingsAreChargedForTheQuotas() throws {
         var scene = try Scene()
         for number in 0..<Limits.quotas {
             scene.send(as: "admin/ana") { Command($0, .quota(Quota(prefix: "\(number)/", maxClaims: 1))) }
@@ -172,16 +179,16 @@ struct FloodTests {
         _ = try scene.responses(to: "admin/ana")
         for _ in 0..<200 { scene.send(.settings, [], as: "client/nobody") }
         scene.node.replica.endTurn(now: scene.node.now)
-        #expect((1..<200).contains(scene.node.replica.pendingReadCount))
+        assertContains((1..<200), scene.node.replica.pendingReadCount)
     }
 
-    @Test func largeCommandsCannotFillTheUncommittedLog() throws {
+    func testLargeCommandsCannotFillTheUncommittedLog() throws {
         let bytes = 2 * ReplicaLimits.proposalWork / Work.byte
         let scene = try Scene()
-        #expect(bytes + 2 * ReplicaLimits.commandBytes < scene.node.replica.configuration.uncommittedBytes)
+        XCTAssertLessThan(bytes + 2 * ReplicaLimits.commandBytes, scene.node.replica.configuration.uncommittedBytes)
     }
 
-    @Test func floodOfReadsLeavesRoomForOthers() throws {
+    func testFloodOfReadsLeavesRoomForOthers() throws {
         var scene = try Scene { ($0.ordinary.reads, $0.urgent.reads) = (100, 100) }
         for name in ["a", "k8s/n/a"] {
             for identity in ["client/tenant", "client/nobody"] {
@@ -189,10 +196,10 @@ struct FloodTests {
             }
             scene.send(.get, get(name), as: "client/victim")
         }
-        #expect(try scene.responses(to: "client/victim").map(\.header.kind) == [.lease, .lease])
+        XCTAssertEqual(try scene.responses(to: "client/victim").map(\.header.kind), [.lease, .lease])
     }
 
-    @Test func floodOfStaleReadsLeavesRoomForOthers() throws {
+    func testFloodOfStaleReadsLeavesRoomForOthers() throws {
         var scene = try Scene()
         for number in 0..<140 {
             scene.acquire("tenant/\(number)", as: "client/tenant", value: [UInt8](repeating: 1, count: 4_096))
@@ -202,15 +209,15 @@ struct FloodTests {
         ListRequest.encode(prefix: "", after: "", limit: 0, stale: true, into: &body)
         for _ in 0..<20 { scene.send(.list, body, as: "client/tenant") }
         scene.send(.get, get("a", isStale: true), as: "client/victim")
-        #expect(scene.node.replica.outgoing.count < 2 << 20)
-        #expect(try scene.responses(to: "client/victim").map(\.header.kind) == [.lease])
+        XCTAssertLessThan(scene.node.replica.outgoing.count, 2 << 20)
+        XCTAssertEqual(try scene.responses(to: "client/victim").map(\.header.kind), [.lease])
     }
 
-    @Test func floodLeavesRoomToForwardRenewals() throws {
+    func testFloodLeavesRoomToForwardRenewals() throws {
         var scene = try ForwardingTests.Scene()
         let (victim, flooder) = (scene.follower.node.client, ConnectionID(slot: 30, generation: 1))
         scene.follower.node.client = flooder
-        scene.follower.node.connectClient(as: try #require(Identity("client/nobody")))
+        scene.follower.node.connectClient(as: try XCTUnwrap(Identity("client/nobody")))
         var renewal: [UInt8] = []
         Command.renew([Renewal(claimID: ClaimID(1))]).encode(into: &renewal)
         scene.give(flooder) { bytes in
@@ -222,63 +229,66 @@ struct FloodTests {
             }
         }
         scene.follower.node.runTurn()
-        #expect(scene.follower.node.replica.marks.contains(.shareUsedUp))
+        assertContains(scene.follower.node.replica.marks, .shareUsedUp)
         scene.follower.node.client = victim
         scene.ask(.command, renewal)
         let (forwarded, responses) = try scene.take()
-        #expect(forwarded.count == 1 && responses.isEmpty)
+        XCTAssertEqual(forwarded.count, 1)
+        assertEmpty(responses)
     }
 
-    @Test func throttledIdentityIsNamedOnceAndCounted() throws {
+    func testThrottledIdentityIsNamedOnceAndCounted() throws {
         var scene = try Scene { $0.ordinary.reads = 4 }
         for _ in 0..<2 {
             for _ in 0..<10 { scene.send(.get, get("a"), as: "client/tenant") }
             _ = try scene.responses(to: "client/tenant")
         }
         let lines = scene.node.logged.filter { $0.event == "throttled" }.map(\.message)
-        #expect(
-            lines == [
+        XCTAssertEqual(
+            lines,
+            [
                 "client/tenant has used its share of reads: 7 of its requests were refused as overloaded; if it "
                     + "misbehaves, run: leasehold rule block client/tenant"
             ])
         var page = MetricsPage()
         scene.node.replica.writeMetrics(to: &page, now: scene.node.now)
-        #expect(page.text.contains(#"leasehold_throttled_total{identity="client/tenant"} 14"#))
+        assertContains(page.text, #"leasehold_throttled_total{identity="client/tenant"} 14"#)
     }
 
     // MARK: The work of a turn
 
-    @Test func turnEndsWhenItHasDoneItsWork() throws {
+    func testTurnEndsWhenItHasDoneItsWork() throws {
         var scene = try Scene { $0.applyWorkPerTurn = 10 * Work.entry }
         let before = scene.node.replica.appliedIndex
         for number in 0..<100 { scene.acquire("tenant/\(number)", as: "client/tenant") }
         scene.node.runTurn()
-        #expect(scene.node.replica.raft.commitIndex == before + 100 && scene.node.replica.appliedIndex <= before + 20)
-        #expect(scene.node.replica.deadline <= scene.node.now.monotonic)
+        XCTAssertEqual(scene.node.replica.raft.commitIndex, before + 100)
+        XCTAssertLessThanOrEqual(scene.node.replica.appliedIndex, before + 20)
+        XCTAssertLessThanOrEqual(scene.node.replica.deadline, scene.node.now.monotonic)
         // The read sees every committed entry, although most are not applied yet.
         scene.send(.get, get("tenant/99"), as: "client/victim")
-        let response = try #require(try scene.responses(to: "client/victim").first)
-        #expect(try ReadMetadata(decoding: response.body.span.bytes).index == before + 100)
+        let response = try XCTUnwrap(try scene.responses(to: "client/victim").first)
+        XCTAssertEqual(try ReadMetadata(decoding: response.body.span.bytes).index, before + 100)
     }
 
-    @Test func credentialIsNotAcceptedWhileItsRevocationWaitsForATurn() throws {
+    func testCredentialIsNotAcceptedWhileItsRevocationWaitsForATurn() throws {
         var scene = try Scene { $0.applyWorkPerTurn = 1 }
         let secret = [UInt8](repeating: 1, count: CredentialHash.byteCount)
         let decoded = CredentialHash(secret.span.bytes)
-        let hash = try #require(decoded)
+        let hash = try XCTUnwrap(decoded)
         scene.send(as: "admin/ana") {
             Command($0, .changeCredentials(.create(hash, identity: "client/victim", note: "")))
         }
         _ = try scene.responses(to: "admin/ana")
         let credential = CredentialID(scene.node.replica.appliedIndex.rawValue)
-        #expect(scene.node.replica.refusal(ofCredential: credential) == nil)
+        XCTAssertNil(scene.node.replica.refusal(ofCredential: credential))
         for number in 0..<20 { scene.acquire("tenant/\(number)", as: "client/tenant") }
         scene.send(as: "admin/ana") { Command($0, .changeCredentials(.revoke(credential))) }
         scene.node.runTurn()
-        #expect(scene.node.replica.refusal(ofCredential: credential)?.code == .notReady)
+        XCTAssertEqual(scene.node.replica.refusal(ofCredential: credential)?.code, .notReady)
     }
 
-    @Test func commandsAreChargedForAMassExpiration() throws {
+    func testCommandsAreChargedForAMassExpiration() throws {
         var scene = try Scene()
         let count = ReplicaLimits.maxUnchargedDueWork / Work.claimChange + 1
         for number in 0..<count { scene.acquire("t/\(number)", as: "client/tenant", ttl: 1) }
@@ -287,15 +297,15 @@ struct FloodTests {
             scene.node.time += 100_000_000
             scene.node.runTurn()
         }
-        #expect(scene.node.replica.machine.claimCount == count)
+        XCTAssertEqual(scene.node.replica.machine.claimCount, count)
         scene.node.time += 100_000_000
         for number in 0..<100 { scene.acquire("u/\(number)", as: "client/tenant") }
-        #expect(scene.node.replica.pendingProposalCount < 30)
+        XCTAssertLessThan(scene.node.replica.pendingProposalCount, 30)
     }
 
     // MARK: Identities without rights
 
-    @Test func identityWithoutRightsAndClaimsCausesNoEntry() throws {
+    func testIdentityWithoutRightsAndClaimsCausesNoEntry() throws {
         var scene = try Scene()
         let claim = ClaimReference(id: try scene.claim("victim/a", as: "client/victim"))
         let (last, nobody) = (scene.node.replica.raft.lastIndex, "client/nobody")
@@ -312,27 +322,29 @@ struct FloodTests {
         }
         scene.renew(claim.id, as: nobody)
         let outcomes = try scene.responses(to: nobody).map { try $0.outcome() }
-        #expect(
-            outcomes.map(\.0) == [Outcome](repeating: .refused(.claimUnknown), count: 4) + [
+        XCTAssertEqual(
+            outcomes.map(\.0),
+            [Outcome](repeating: .refused(.claimUnknown), count: 4) + [
                 .refused(.denied(identity: nobody, .hold, name: "a")), .renewed,
             ])
-        #expect(outcomes.last?.1 == [.unknown] && scene.node.replica.raft.lastIndex == last)
+        XCTAssertEqual(outcomes.last?.1, [.unknown])
+        XCTAssertEqual(scene.node.replica.raft.lastIndex, last)
     }
 
-    @Test func formerHolderLearnsHowItsClaimHasEnded() throws {
+    func testFormerHolderLearnsHowItsClaimHasEnded() throws {
         var scene = try Scene()
         let claim = try scene.claim("victim/a", as: "client/victim")
         try scene.allow(["client/tenant"])
         scene.send(as: "client/victim") { Command($0, .release(ClaimReference(id: claim))) }
-        #expect(try scene.responses(to: "client/victim").first?.outcome().0 == .released(claim: claim, .released))
+        XCTAssertEqual(try scene.responses(to: "client/victim").first?.outcome().0, .released(claim: claim, .released))
         let last = scene.node.replica.raft.lastIndex
         scene.renew(claim, as: "client/victim")
-        #expect(try scene.responses(to: "client/victim").first?.outcome().1 == [.ended(.released)])
-        #expect(scene.node.replica.raft.lastIndex == last)
+        XCTAssertEqual(try scene.responses(to: "client/victim").first?.outcome().1, [.ended(.released)])
+        XCTAssertEqual(scene.node.replica.raft.lastIndex, last)
     }
 
     /// The node knows neither the rule nor the claim when the renewal arrives.
-    @Test func leaderThatLagsDoesNotCallALiveClaimUnknown() throws {
+    func testLeaderThatLagsDoesNotCallALiveClaimUnknown() throws {
         var scene = try Scene { $0.applyWorkPerTurn = 1 }
         let version = scene.node.replica.machine.rights.version
         let rule = RightsRule(identity: "client/*", right: .hold, prefix: "")
@@ -348,25 +360,27 @@ struct FloodTests {
         _ = scene.node.replica.raft.propose(.command, payload: acquire.span.bytes, now: scene.node.now)
         let claim = ClaimID(scene.node.replica.raft.lastIndex.rawValue)
         scene.node.runTurn()
-        #expect(scene.node.replica.appliedIndex.rawValue < claim.rawValue - 1)
+        XCTAssertLessThan(scene.node.replica.appliedIndex.rawValue, claim.rawValue - 1)
         scene.renew(claim, as: "client/nobody")
-        #expect(try scene.responses(to: "client/nobody").map { try $0.refusal().code } == [.notReady])
+        XCTAssertEqual(try scene.responses(to: "client/nobody").map { try $0.refusal().code }, [.notReady])
     }
 
-    @Test(arguments: [RequestOperation.get, .list, .history, .watch])
-    func overlongNameIsInvalidBeforeItIsDenied(operation: RequestOperation) throws {
-        var scene = try Scene()
-        let name = String(repeating: "\u{1}", count: 60_000)
-        var body: [UInt8] = []
-        switch operation {
-        case .list: ListRequest.encode(prefix: name, after: "", limit: 1, stale: true, into: &body)
-        case .history: HistoryRequest.encode(name: name, into: &body)
-        case .watch: WatchRequest.encode(.prefix(name), after: nil, into: &body)
-        default: body = get(name)
+    func testOverlongNameIsInvalidBeforeItIsDenied() {
+        let cases: [RequestOperation] = [RequestOperation.get, .list, .history, .watch]
+        forEachCase(cases) { operation in
+            var scene = try Scene()
+            let name = String(repeating: "\u{1}", count: 60_000)
+            var body: [UInt8] = []
+            switch operation {
+            case .list: ListRequest.encode(prefix: name, after: "", limit: 1, stale: true, into: &body)
+            case .history: HistoryRequest.encode(name: name, into: &body)
+            case .watch: WatchRequest.encode(.prefix(name), after: nil, into: &body)
+            default: body = get(name)
+            }
+            scene.send(operation, body, as: "client/nobody")
+            let response = try XCTUnwrap(try scene.responses(to: "client/nobody").first)
+            var reader = ByteReader(response.body.span.bytes)
+            XCTAssertEqual(try LeaseError(decoding: &reader), .nameInvalid)
         }
-        scene.send(operation, body, as: "client/nobody")
-        let response = try #require(try scene.responses(to: "client/nobody").first)
-        var reader = ByteReader(response.body.span.bytes)
-        #expect(try LeaseError(decoding: &reader) == .nameInvalid)
     }
 }

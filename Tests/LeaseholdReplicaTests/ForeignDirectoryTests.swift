@@ -4,10 +4,11 @@ import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// Data directories that are used in the wrong cluster.
-struct ForeignDirectoryTests {
+final class ForeignDirectoryTests: XCTestCase {
     private static let now = TimeReading(monotonic: MonotonicTime(1_000_000_000), wall: WallTime(1))
 
     /// A restarted node of a cluster of three. It has dialed the two others.
@@ -16,7 +17,7 @@ struct ForeignDirectoryTests {
         world.startAll()
         world.run(for: .seconds(10)) { world.nodes.allSatisfy { $0.replica?.appliedIndex ?? .zero >= LogIndex(2) } }
         var disk = world.nodes[0].disk
-        let configuration = try #require(world.nodes[0].replica?.configuration)
+        let configuration = try XCTUnwrap(world.nodes[0].replica?.configuration)
         var replica = try Replica.open(configuration, disk: &disk, seed: 1, now: Self.now)
         replica.endTurn(now: Self.now)
         return replica
@@ -37,23 +38,25 @@ struct ForeignDirectoryTests {
     }
 
     /// Other directories may answer at the names of a node's peers, for example after a restore.
-    @Test(arguments: [ConnectionErrorCode.wrongNode, .wrongCluster])
-    func refusalsDoNotStopAHealthyNode(code: ConnectionErrorCode) throws {
-        var replica = try starting()
-        #expect(refuse(2, code, &replica) == nil)
-        #expect(refuse(3, code, &replica) == nil)
+    func testRefusalsDoNotStopAHealthyNode() {
+        let cases: [ConnectionErrorCode] = [ConnectionErrorCode.wrongNode, .wrongCluster]
+        forEachCase(cases) { code in
+            var replica = try starting()
+            XCTAssertNil(refuse(2, code, &replica))
+            XCTAssertNil(refuse(3, code, &replica))
+        }
     }
 
-    @Test func directoryIsRefusedUnderAnotherName() throws {
+    func testDirectoryIsRefusedUnderAnotherName() throws {
         var node = try SingleNode()
         func open(as name: String) throws {
             let own = DeclaredNode(peerAddress: name, clientAddress: "127.0.0.1:2")
             var configuration = node.replica.configuration
-            configuration.declaration = Declaration(own: own, list: try #require(NodeList([own])))
+            configuration.declaration = Declaration(own: own, list: try XCTUnwrap(NodeList([own])))
             _ = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
         }
-        let error = #expect(throws: JournalError.self) { try open(as: "staging:1") }
-        #expect(error?.code == "wrong_cluster")
+        let error = assertThrows(JournalError.self) { try open(as: "staging:1") }
+        XCTAssertEqual(error?.code, "wrong_cluster")
         try open(as: "127.0.0.1:1")
     }
 }

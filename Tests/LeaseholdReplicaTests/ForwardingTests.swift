@@ -4,12 +4,13 @@ import LeaseholdJournal
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// Requests that a follower forwards, and how the leader serves them.
-struct ForwardingTests {
+final class ForwardingTests: XCTestCase {
     /// A frame that the node has sent.
     struct Sent {
         var connection: ConnectionID
@@ -79,10 +80,10 @@ struct ForwardingTests {
 
         /// Answers the follower's request for a read index.
         mutating func answerReadIndex(_ index: LogIndex) throws {
-            let question = try #require(try take().forwarded.first)
+            let question = try XCTUnwrap(try take().forwarded.first)
             let request = try ForwardedRequest(decoding: question.body.span.bytes)
             let (operation, correlation) = (request.operation, request.correlation)
-            #expect(operation == .readIndex)
+            XCTAssertEqual(operation, .readIndex)
             give(link) {
                 let start = ResponseHeader(correlation: correlation, logTime: .zero, kind: .readIndex).begin(in: &$0)
                 ReadMetadata(index: index).encode(into: &$0)
@@ -120,139 +121,145 @@ struct ForwardingTests {
         try ForwardedRequest(decoding: sent.body.span.bytes).correlation
     }
 
-    @Test func responseHasTheClientsCorrelationID() throws {
+    func testResponseHasTheClientsCorrelationID() throws {
         var scene = try Scene()
         scene.ask(.members, [], correlation: 5)
         let (forwarded, early) = try scene.take()
-        #expect(forwarded.map(\.connection) == [scene.link] && early.isEmpty)
-        let number = try correlation(try #require(forwarded.first))
+        XCTAssertEqual(forwarded.map(\.connection), [scene.link])
+        assertEmpty(early)
+        let number = try correlation(try XCTUnwrap(forwarded.first))
         let header = ResponseHeader(correlation: number, logTime: LogTime(77), kind: .refused)
         scene.give(scene.link) { Refusal(.overloaded, retryAfter: .seconds(1)).encodeFrame(header, into: &$0) }
         scene.turn()
         let responses = try scene.take().responses
-        #expect(responses == [ResponseHeader(correlation: CorrelationID(5), logTime: LogTime(77), kind: .refused)])
-        #expect(scene.follower.node.replica.forwardedRequestCount == 0)
+        XCTAssertEqual(responses, [ResponseHeader(correlation: CorrelationID(5), logTime: LogTime(77), kind: .refused)])
+        XCTAssertEqual(scene.follower.node.replica.forwardedRequestCount, 0)
         // A duplicate response is dropped.
         scene.give(scene.link) { Refusal(.overloaded).encodeFrame(header, into: &$0) }
         scene.turn()
-        #expect(try scene.take().responses.isEmpty)
+        assertEmpty(try scene.take().responses)
     }
 
-    @Test func followerWithoutRoomSaysThatItHasRefused() throws {
+    func testFollowerWithoutRoomSaysThatItHasRefused() throws {
         var scene = try Scene()
         for _ in 0..<ReplicaLimits.forwardedBytes / 4_096 { scene.ask(.members, [UInt8](repeating: 0, count: 4_096)) }
-        let body = try #require(scene.sent.last { $0.kind == .response }).body
+        let body = try XCTUnwrap(scene.sent.last { $0.kind == .response }).body
         let response = try ClientResponseView(decoding: body.span.bytes)
         let refusal = try Refusal(decoding: response.body)
-        #expect(refusal.code == .overloaded && refusal.scope == .forwarder)
+        XCTAssertEqual(refusal.code, .overloaded)
+        XCTAssertEqual(refusal.scope, .forwarder)
     }
 
-    @Test func requestWithoutForwardingNamesTheLeader() throws {
+    func testRequestWithoutForwardingNamesTheLeader() throws {
         var scene = try Scene()
         scene.ask(isForwardable: false)
         let (forwarded, responses) = try scene.take()
-        #expect(forwarded.isEmpty && responses.map(\.kind) == [.notLeader])
+        assertEmpty(forwarded)
+        XCTAssertEqual(responses.map(\.kind), [.notLeader])
     }
 
-    @Test(arguments: [WorkerID(1), nil]) func assignmentsAreForwardedWithRoomForAllPartitions(worker: WorkerID?) throws
-    {
-        var scene = try Scene()
-        var body: [UInt8] = []
-        AssignmentRequest(group: "orders", worker: worker).encode(into: &body)
-        for number: UInt64 in 1...10 { scene.ask(.assignment, body, correlation: number) }
-        #expect(try scene.take().forwarded.count == 10)
-        #expect(scene.follower.node.replica.forwardedByteCount > 10 * 4_096 * (worker == nil ? 12 : 2))
+    func testAssignmentsAreForwardedWithRoomForAllPartitions() {
+        forEachCase([WorkerID(1), nil]) { (worker: WorkerID?) in
+            var scene = try Scene()
+            var body: [UInt8] = []
+            AssignmentRequest(group: "orders", worker: worker).encode(into: &body)
+            for number: UInt64 in 1...10 { scene.ask(.assignment, body, correlation: number) }
+            XCTAssertEqual(try scene.take().forwarded.count, 10)
+            XCTAssertGreaterThan(scene.follower.node.replica.forwardedByteCount, 10 * 4_096 * (worker == nil ? 12 : 2))
+        }
     }
 
-    @Test func outdatedFollowerRedirectsAnAssignment() throws {
+    func testOutdatedFollowerRedirectsAnAssignment() throws {
         var scene = try Scene()
         var body: [UInt8] = []
         AssignmentRequest(group: "orders").encode(into: &body)
         scene.follower.node.time += 2_000_000_000
         scene.ask(.assignment, body, isForwardable: false)
-        #expect(try scene.take().responses.map(\.kind) == [.notLeader])
+        XCTAssertEqual(try scene.take().responses.map(\.kind), [.notLeader])
     }
 
-    @Test func lostLeaderConnectionMakesTheAttemptUnknown() throws {
+    func testLostLeaderConnectionMakesTheAttemptUnknown() throws {
         var scene = try Scene()
         scene.ask()
-        #expect(try scene.take().forwarded.count == 1)
+        XCTAssertEqual(try scene.take().forwarded.count, 1)
         scene.follower.node.replica.closed(scene.link, now: scene.follower.node.now)
         scene.turn()
-        #expect(try scene.take().responses.map(\.kind) == [.attemptOutcomeUnknown])
-        #expect(
-            scene.follower.node.replica.forwardedRequestCount == 0
-                && scene.follower.node.replica.forwardedByteCount == 0)
+        XCTAssertEqual(try scene.take().responses.map(\.kind), [.attemptOutcomeUnknown])
+        XCTAssertEqual(scene.follower.node.replica.forwardedRequestCount, 0)
+        XCTAssertEqual(scene.follower.node.replica.forwardedByteCount, 0)
     }
 
-    @Test func lostRequestsAreAnsweredInSlices() throws {
+    func testLostRequestsAreAnsweredInSlices() throws {
         var scene = try Scene()
         for number: UInt64 in 1...150 { scene.ask(.command, correlation: number) }
-        #expect(try scene.take().forwarded.count == 150)
+        XCTAssertEqual(try scene.take().forwarded.count, 150)
         var (replica, now) = (scene.follower.node.replica, scene.follower.node.now)
         replica.closed(scene.link, now: now)
         for (count, isDone) in [(64, false), (64, false), (22, true)] {
             replica.endTurn(now: now)
-            #expect(Self.frames(of: replica).count { $0.kind == .response } == count)
-            #expect(isDone || replica.deadline <= now.monotonic)
+            XCTAssertEqual(Self.frames(of: replica).count { $0.kind == .response }, count)
+            XCTAssertTrue(isDone || replica.deadline <= now.monotonic)
             replica.clearEffects()
         }
     }
 
-    @Test func stoppingNodeAnswersAllLostRequestsAtOnce() throws {
+    func testStoppingNodeAnswersAllLostRequestsAtOnce() throws {
         var scene = try Scene()
         for number: UInt64 in 1...150 { scene.ask(.command, correlation: number) }
         scene.follower.node.replica.closed(scene.link, now: scene.follower.node.now)
         scene.follower.node.replica.stop(now: scene.follower.node.now)
         scene.turn()
-        #expect(try scene.take().responses.count == 150)
+        XCTAssertEqual(try scene.take().responses.count, 150)
     }
 
-    @Test func leaderChangeMakesTheAttemptUnknown() throws {
+    func testLeaderChangeMakesTheAttemptUnknown() throws {
         var scene = try Scene()
         scene.ask()
-        #expect(try scene.take().forwarded.count == 1)
+        XCTAssertEqual(try scene.take().forwarded.count, 1)
         // Longer than an election timeout without the leader.
         scene.follower.node.time += 5_000_000_000
         scene.turn()
         scene.turn()
-        #expect(try scene.take().responses.map(\.kind) == [.attemptOutcomeUnknown])
+        XCTAssertEqual(try scene.take().responses.map(\.kind), [.attemptOutcomeUnknown])
     }
 
     /// A short timeout must not free the room for an answer that the leader sends anyway.
-    @Test(arguments: [(300, 10), (1_500, 15)])
-    func forwardedRequestExpiresWithItsTimeoutButNotWithinASecond(milliseconds: Int64, steps: Int) throws {
-        var scene = try Scene()
-        scene.ask(remaining: .milliseconds(milliseconds))
-        #expect(try scene.take().forwarded.count == 1)
-        for step in 0..<steps + 2 {
-            if step < steps { #expect(scene.follower.node.replica.forwardedRequestCount == 1) }
-            scene.answerProbe()
-            scene.follower.node.time += 100_000_000
-            scene.follower.sendHeartbeat(endsTurn: false)
-            scene.turn()
+    func testForwardedRequestExpiresWithItsTimeoutButNotWithinASecond() {
+        let cases: [(milliseconds: Int64, steps: Int)] = [(300, 10), (1_500, 15)]
+        forEachCase(cases) { milliseconds, steps in
+            var scene = try Scene()
+            scene.ask(remaining: .milliseconds(milliseconds))
+            XCTAssertEqual(try scene.take().forwarded.count, 1)
+            for step in 0..<steps + 2 {
+                if step < steps { XCTAssertEqual(scene.follower.node.replica.forwardedRequestCount, 1) }
+                scene.answerProbe()
+                scene.follower.node.time += 100_000_000
+                scene.follower.sendHeartbeat(endsTurn: false)
+                scene.turn()
+            }
+            XCTAssertEqual(try scene.take().responses.map(\.kind), [.attemptOutcomeUnknown])
+            XCTAssertEqual(scene.follower.node.replica.forwardedRequestCount, 0)
         }
-        #expect(try scene.take().responses.map(\.kind) == [.attemptOutcomeUnknown])
-        #expect(scene.follower.node.replica.forwardedRequestCount == 0)
     }
 
     /// Half of the limit is reserved for renewals, releases and cancels.
-    @Test func forwardingLimitReservesRoomForRenewals() throws {
+    func testForwardingLimitReservesRoomForRenewals() throws {
         var scene = try Scene()
         var list: [UInt8] = []
         ListRequest.encode(prefix: "", after: "", limit: 1_000, stale: false, into: &list)
         for number in 1...20 as ClosedRange<UInt64> { scene.ask(.list, list, correlation: number) }
         let (forwarded, responses) = try scene.take()
-        #expect(forwarded.count < 20 && forwarded.count + responses.count == 20)
-        #expect(responses.allSatisfy { $0.kind == .refused })
+        XCTAssertLessThan(forwarded.count, 20)
+        XCTAssertEqual(forwarded.count + responses.count, 20)
+        assertAll(responses) { $0.kind == .refused }
         var renewal: [UInt8] = []
         Command.renew([Renewal(claimID: ClaimID(3), name: "jobs/a")]).encode(into: &renewal)
         scene.ask(.command, renewal, correlation: 99)
-        #expect(try scene.take().forwarded.count == 1)
+        XCTAssertEqual(try scene.take().forwarded.count, 1)
     }
 
     /// Otherwise one attempt could reach several leaders.
-    @Test func followerRefusesForwardedRequests() throws {
+    func testFollowerRefusesForwardedRequests() throws {
         var scene = try Scene()
         scene.give(scene.follower.connection) {
             _ = ForwardedRequest.encodeFrame(
@@ -260,10 +267,10 @@ struct ForwardingTests {
             )
         }
         scene.turn()
-        let response = try #require(scene.sent.first { $0.kind == .response })
-        #expect(response.connection == scene.follower.connection)
-        #expect(try ClientResponseView(decoding: response.body.span.bytes).header.kind == .notLeader)
-        #expect(!scene.sent.contains { $0.kind == .forwardedRequest })
+        let response = try XCTUnwrap(scene.sent.first { $0.kind == .response })
+        XCTAssertEqual(response.connection, scene.follower.connection)
+        XCTAssertEqual(try ClientResponseView(decoding: response.body.span.bytes).header.kind, .notLeader)
+        assertNone(scene.sent) { $0.kind == .forwardedRequest }
     }
 
     /// Delivers a request from a follower. Afterwards, `takeResponses` reads what the node sends to that follower.
@@ -281,24 +288,24 @@ struct ForwardingTests {
     }
 
     /// A follower passes on only one response, so a notice would be wasted.
-    @Test func onlyADirectReadOfAnAssignmentWaitsForANotice() throws {
+    func testOnlyADirectReadOfAnAssignmentWaitsForANotice() throws {
         var node = try SingleNode()
         let client = node.client
         var body: [UInt8] = []
         AssignmentRequest(group: "orders").encode(into: &body)
-        let first = try #require(try node.request(.assignment, body))
+        let first = try XCTUnwrap(try node.request(.assignment, body))
         let version = try AssignmentResponse(decoding: first.body.span.bytes).version
         body = []
         AssignmentRequest(group: "orders", knownVersion: version).encode(into: &body)
         forward(.assignment, body, to: &node)
-        #expect(try node.takeResponses().map(\.header.kind) == [.assignment])
-        #expect(node.replica.watches.groupSubscribers.isEmpty == true)
+        XCTAssertEqual(try node.takeResponses().map(\.header.kind), [.assignment])
+        XCTAssertEqual(node.replica.watches.groupSubscribers.isEmpty, true)
         node.client = client
         _ = try node.request(.assignment, body)
-        #expect(node.replica.watches.groupSubscribers.isEmpty == false)
+        XCTAssertEqual(node.replica.watches.groupSubscribers.isEmpty, false)
     }
 
-    @Test func leaderServesForwardedCommands() throws {
+    func testLeaderServesForwardedCommands() throws {
         var node = try SingleNode()
         let request = RequestID(instance: ClientInstance(33), sequence: RequestSequence(1))
         let header = RequestHeader(
@@ -307,9 +314,9 @@ struct ForwardingTests {
         Command(header, .acquire(Acquire(name: "jobs/a", holder: "far:1", ttl: .seconds(5)))).encode(into: &command)
         forward(.command, command, to: &node)
         let responses = try node.takeResponses()
-        #expect(responses.map(\.header.correlation) == [CorrelationID(9)])
+        XCTAssertEqual(responses.map(\.header.correlation), [CorrelationID(9)])
         guard case .acquired(_, .holding)? = try responses.first?.outcome().0 else {
-            Issue.record("\(responses)")
+            XCTFail("\(responses)")
             return
         }
     }

@@ -1,33 +1,36 @@
 import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct LeadershipTransferTests {
-    @Test(arguments: [nil, NodeID(7)]) func transferWithoutAnotherVoterIsRefused(target: NodeID?) throws {
-        var node = try SingleNode()
-        var body: [UInt8] = []
-        TransferRequest(target: target).encode(into: &body)
-        let response = try #require(try node.request(.transfer, body))
-        #expect(response.header.kind == .refused)
-        #expect(try Refusal(decoding: response.body.span.bytes).code == .notFound)
-        #expect(node.replica.isLeader)
+final class LeadershipTransferTests: XCTestCase {
+    func testTransferWithoutAnotherVoterIsRefused() {
+        forEachCase([nil, NodeID(7)]) { (target: NodeID?) in
+            var node = try SingleNode()
+            var body: [UInt8] = []
+            TransferRequest(target: target).encode(into: &body)
+            let response = try XCTUnwrap(try node.request(.transfer, body))
+            XCTAssertEqual(response.header.kind, .refused)
+            XCTAssertEqual(try Refusal(decoding: response.body.span.bytes).code, .notFound)
+            XCTAssertTrue(node.replica.isLeader)
+        }
     }
 
-    @Test func transferToTheLeaderItselfSucceeds() throws {
+    func testTransferToTheLeaderItselfSucceeds() throws {
         var node = try SingleNode()
         var body: [UInt8] = []
         TransferRequest(target: NodeID(1)).encode(into: &body)
-        let response = try #require(try node.request(.transfer, body))
-        #expect(response.header.kind == .transferred)
-        #expect(try LeaderHint(decoding: response.body.span.bytes).node == NodeID(1))
+        let response = try XCTUnwrap(try node.request(.transfer, body))
+        XCTAssertEqual(response.header.kind, .transferred)
+        XCTAssertEqual(try LeaderHint(decoding: response.body.span.bytes).node, NodeID(1))
     }
 
-    @Test func malformedTransferRequestKeepsTheConnection() throws {
+    func testMalformedTransferRequestKeepsTheConnection() throws {
         var node = try SingleNode()
-        let response = try #require(try node.request(.transfer, [1, 2, 3]))
-        #expect(response.header.kind == .refused)
-        #expect(try Refusal(decoding: response.body.span.bytes).code == .malformed)
-        #expect(try node.acquire("jobs/a", sequence: 1) != nil)
+        let response = try XCTUnwrap(try node.request(.transfer, [1, 2, 3]))
+        XCTAssertEqual(response.header.kind, .refused)
+        XCTAssertEqual(try Refusal(decoding: response.body.span.bytes).code, .malformed)
+        XCTAssertNotNil(try node.acquire("jobs/a", sequence: 1))
     }
 }

@@ -6,9 +6,10 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct LevelTests {
+final class LevelTests: XCTestCase {
 
     /// A cluster of one node that was founded at level 2.
     private func raised(_ configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws -> SingleNode {
@@ -16,7 +17,7 @@ struct LevelTests {
             $0.knownLevel = 2
             configure(&$0)
         }
-        #expect(node.replica.machine.settings.level == 2)
+        XCTAssertEqual(node.replica.machine.settings.level, 2)
         return node
     }
 
@@ -42,8 +43,8 @@ struct LevelTests {
     }
 
     private func refusal(_ response: SingleNode.Response?) throws -> Refusal {
-        let response = try #require(response)
-        try #require(response.header.kind == .refused)
+        let response = try XCTUnwrap(response)
+        try requireEqual(response.header.kind, .refused)
         return try Refusal(decoding: response.body.span.bytes)
     }
 
@@ -54,79 +55,84 @@ struct LevelTests {
         return try Replica.open(configuration, disk: &disk, seed: 9, now: node.now)
     }
 
-    @Test func upgradeCanBeRolledBackUntilTheLevelIsRaised() throws {
+    func testUpgradeCanBeRolledBackUntilTheLevelIsRaised() throws {
         var node = try SingleNode { $0.version = ProgramVersion(number: "1.2.3", commit: "abc") }
         try restart(&node, knowing: 2)
         for _ in 0..<300 {
             node.time += 10_000_000
             node.runTurn()
         }
-        let response = try #require(try node.request(.status, []))
+        let response = try XCTUnwrap(try node.request(.status, []))
         let status = try NodeStatus(decoding: response.body.span.bytes)
-        #expect(status.levels == CommandLevels(supported: 2, active: 1) && status.version.description == "1.2.3 (abc)")
-        #expect(try reopened(node, knowing: 1).machine.settings.level == 1)
+        XCTAssertEqual(status.levels, CommandLevels(supported: 2, active: 1))
+        XCTAssertEqual(status.version.description, "1.2.3 (abc)")
+        XCTAssertEqual(try reopened(node, knowing: 1).machine.settings.level, 1)
 
-        #expect(try raise(&node, to: 2)?.outcome().0 == .settingsChanged)
-        #expect(try raise(&node, to: 2)?.outcome().0 == .settingsChanged)
-        #expect(try raise(&node, to: 1)?.header.kind == .invalidRequest)
-        #expect(node.replica.machine.settings.level == 2)
-        #expect(throws: JournalError.self) { try reopened(node, knowing: 1) }
+        XCTAssertEqual(try raise(&node, to: 2)?.outcome().0, .settingsChanged)
+        XCTAssertEqual(try raise(&node, to: 2)?.outcome().0, .settingsChanged)
+        XCTAssertEqual(try raise(&node, to: 1)?.header.kind, .invalidRequest)
+        XCTAssertEqual(node.replica.machine.settings.level, 2)
+        assertThrows(JournalError.self) { try reopened(node, knowing: 1) }
     }
 
-    @Test func levelStaysWithinWhatIsSupported() throws {
+    func testLevelStaysWithinWhatIsSupported() throws {
         var node = try SingleNode()
-        #expect(try raise(&node, to: 2)?.header.kind == .invalidRequest)
-        #expect(node.replica.machine.settings.level == 1)
+        XCTAssertEqual(try raise(&node, to: 2)?.header.kind, .invalidRequest)
+        XCTAssertEqual(node.replica.machine.settings.level, 1)
     }
 
-    @Test func silentLearnerPreventsALevelRaise() throws {
+    func testSilentLearnerPreventsALevelRaise() throws {
         var node = try SingleNode()
         try restart(&node, knowing: 2)
         let isAdded = node.addLearner()
-        #expect(isAdded)
+        XCTAssertTrue(isAdded)
         let silent = try refusal(try raise(&node, to: 2))
-        #expect(silent.code == .notSupported && silent.message.hasPrefix("node 2 is not connected"))
-        #expect(node.replica.machine.settings.level == 1)
+        XCTAssertEqual(silent.code, .notSupported)
+        assertHasPrefix(silent.message, "node 2 is not connected")
+        XCTAssertEqual(node.replica.machine.settings.level, 1)
     }
 
-    @Test func levelIsNotRaisedDuringAMembershipChange() throws {
+    func testLevelIsNotRaisedDuringAMembershipChange() throws {
         var node = try SingleNode()
         try restart(&node, knowing: 2)
         node.isDiskWorking = false
         let isAppended = node.addLearner()
-        #expect(isAppended)
-        #expect(try refusal(try raise(&node, to: 2)).code == .inProgress)
+        XCTAssertTrue(isAppended)
+        XCTAssertEqual(try refusal(try raise(&node, to: 2)).code, .inProgress)
     }
 
-    @Test(arguments: [1, 2] as [UInt64]) func olderProgramCannotJoin(level: UInt64) throws {
-        var node = try raised()
-        let isAdded = node.addLearner(supporting: level)
-        #expect(isAdded == (level == 2))
-        let message = node.replica.automationStatus.message
-        #expect(isAdded || message.contains("level 2") && message.contains("levels up to 1"))
+    func testOlderProgramCannotJoin() {
+        forEachCase([1, 2] as [UInt64]) { level in
+            var node = try raised()
+            let isAdded = node.addLearner(supporting: level)
+            XCTAssertEqual(isAdded, (level == 2))
+            let message = node.replica.automationStatus.message
+            XCTAssertTrue(isAdded || message.contains("level 2") && message.contains("levels up to 1"))
+        }
     }
 
-    @Test func noMemberIsAddedDuringALevelRaise() throws {
+    func testNoMemberIsAddedDuringALevelRaise() throws {
         var node = try SingleNode()
         try restart(&node, knowing: 2)
         node.isDiskWorking = false
-        #expect(try raise(&node, to: 2) == nil)
+        XCTAssertNil(try raise(&node, to: 2))
         let isAdded = node.addLearner()
-        #expect(!isAdded)
+        XCTAssertFalse(isAdded)
     }
 
-    @Test func olderProgramRefusesANewerLog() throws {
+    func testOlderProgramRefusesANewerLog() throws {
         var node = try raised()
         // The next entries record in the journal that the raise is committed.
         for sequence in 1...3 as ClosedRange<UInt64> { _ = try node.acquire("jobs/a", sequence: sequence) }
-        #expect(try reopened(node, knowing: 2).machine.settings.level == 2)
-        let error = #expect(throws: JournalError.self) { try reopened(node, knowing: 1) }
-        #expect(error?.code == "not_supported")
+        XCTAssertEqual(try reopened(node, knowing: 2).machine.settings.level, 2)
+        let error = assertThrows(JournalError.self) { try reopened(node, knowing: 1) }
+        XCTAssertEqual(error?.code, "not_supported")
         let words = error?.description ?? ""
-        #expect(words.contains("level of commands to 2") && words.contains("levels up to 1"))
+        assertContains(words, "level of commands to 2")
+        assertContains(words, "levels up to 1")
     }
 
-    @Test func olderProgramRefusesANewerSnapshot() throws {
+    func testOlderProgramRefusesANewerSnapshot() throws {
         var node = try raised {
             $0.snapshots.age = .milliseconds(100)
             $0.snapshots.logBytes = 1
@@ -137,13 +143,14 @@ struct LevelTests {
             node.time += 100_000_000
             node.runTurn()
         }
-        #expect(node.replica.journal.snapshot != nil)
-        #expect(try reopened(node, knowing: 2).machine.settings.level == 2)
-        let error = #expect(throws: JournalError.self) { try reopened(node, knowing: 1) }
-        #expect(error?.code == "not_supported" && error?.description.contains("levels up to 1") == true)
+        XCTAssertNotNil(node.replica.journal.snapshot)
+        XCTAssertEqual(try reopened(node, knowing: 2).machine.settings.level, 2)
+        let error = assertThrows(JournalError.self) { try reopened(node, knowing: 1) }
+        XCTAssertEqual(error?.code, "not_supported")
+        XCTAssertEqual(error?.description.contains("levels up to 1"), true)
     }
 
-    @Test func backupKeepsTheLevel() throws {
+    func testBackupKeepsTheLevel() throws {
         var node = try raised()
         // The next entries record in the journal that the raise is committed.
         for sequence in 1...3 as ClosedRange<UInt64> { _ = try node.acquire("jobs/\(sequence)", sequence: sequence) }
@@ -152,11 +159,12 @@ struct LevelTests {
         var disk = node.disk
         disk.endProcess()
         let stopped = try StoppedNode(recoveredFrom: &disk, seed: 3, knownLevel: 2).backup
-        #expect(stopped.machine.settings.level == 2 && stopped.machine.digest == node.replica.machine.digest)
-        let logError = #expect(throws: BackupError.self) {
+        XCTAssertEqual(stopped.machine.settings.level, 2)
+        XCTAssertEqual(stopped.machine.digest, node.replica.machine.digest)
+        let logError = assertThrows(BackupError.self) {
             try StoppedNode(recoveredFrom: &disk, seed: 3, knownLevel: 1)
         }
-        #expect(logError?.code == "not_supported")
+        XCTAssertEqual(logError?.code, "not_supported")
 
         // From a running node.
         let file = try node.downloadAll(try node.beginDownload(atLeast: node.replica.appliedIndex))
@@ -166,8 +174,9 @@ struct LevelTests {
             return try reader.finish().0
         }
         for file in [stopped.file().bytes, file] {
-            let error = #expect(throws: JournalError.self) { try read(file, knowing: 1) }
-            #expect(error?.code == "not_supported" && error?.description.contains("levels up to 1") == true)
+            let error = assertThrows(JournalError.self) { try read(file, knowing: 1) }
+            XCTAssertEqual(error?.code, "not_supported")
+            XCTAssertEqual(error?.description.contains("levels up to 1"), true)
 
             let (_, directory) = try RestorationTests.restored(try read(file, knowing: 2))
             var configuration = ReplicaConfiguration(RestorationTests.declaration)
@@ -177,14 +186,15 @@ struct LevelTests {
                 return try Replica.open(configuration, disk: &disk, seed: 9, now: node.now)
             }
             let restored = try open(knowing: 2).machine
-            #expect(restored.settings.level == 2 && restored.leaseCount == 3)
-            let startError = #expect(throws: JournalError.self) { try open(knowing: 1) }
-            #expect(startError?.code == "not_supported")
+            XCTAssertEqual(restored.settings.level, 2)
+            XCTAssertEqual(restored.leaseCount, 3)
+            let startError = assertThrows(JournalError.self) { try open(knowing: 1) }
+            XCTAssertEqual(startError?.code, "not_supported")
         }
     }
 
-    @Test func clientsCannotUseClusterInstances() throws {
+    func testClientsCannotUseClusterInstances() throws {
         var node = try SingleNode()
-        #expect(try raise(&node, to: 1, as: .cluster)?.header.kind == .invalidRequest)
+        XCTAssertEqual(try raise(&node, to: 1, as: .cluster)?.header.kind, .invalidRequest)
     }
 }

@@ -3,11 +3,12 @@ import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct OutageTests {
+final class OutageTests: XCTestCase {
     private func time(_ seconds: Int64) -> MonotonicTime { MonotonicTime(0) + .seconds(seconds) }
 
     /// The lines of node 1 in three minutes, each with its second.
@@ -21,49 +22,58 @@ struct OutageTests {
         }
     }
 
-    @Test func problemIsLoggedOnceAtEachEnd() {
-        #expect(
-            lines(about: .nodeUnreachable, of: 2) { (1..<8).contains($0) } == [
+    func testProblemIsLoggedOnceAtEachEnd() {
+        XCTAssertEqual(
+            lines(about: .nodeUnreachable, of: 2) { (1..<8).contains($0) },
+            [
                 "3 node_unreachable node 2: the cause; the step",
                 "8 problem_ended node 2: node_unreachable has ended after 7 s",
             ])
     }
 
-    @Test func shortOutageAndOwnProblemsOfOtherNodesAreNotLogged() {
-        #expect(lines(about: .noQuorum) { $0 % 4 < 2 } == [] && lines(about: .diskLow, of: 2) { _ in true } == [])
-        #expect(lines(about: .diskLow) { $0 == 0 }.count == 2)
+    func testShortOutageAndOwnProblemsOfOtherNodesAreNotLogged() {
+        XCTAssertEqual(lines(about: .noQuorum) { $0 % 4 < 2 }, [])
+        XCTAssertEqual(lines(about: .diskLow, of: 2) { _ in true }, [])
+        XCTAssertEqual(lines(about: .diskLow) { $0 == 0 }.count, 2)
     }
 
     /// A peer that keeps restarting must not flood the log.
-    @Test func flappingIsLoggedOnceAMinute() {
-        #expect(lines(about: .nodeUnreachable, of: 2) { $0 % 6 < 5 }.count == 6)
+    func testFlappingIsLoggedOnceAMinute() {
+        XCTAssertEqual(lines(about: .nodeUnreachable, of: 2) { $0 % 6 < 5 }.count, 6)
     }
 
-    @Test(arguments: [("client/a", true), ("client/stranger", false), ("client/blocked", false)])
-    func onlyLastingRefusalsOfAnIdentityWithRightsAreAProblem(name: String, counts: Bool) throws {
-        var (troubles, rights) = (ClientTroubles(), ClusterRights())
-        _ = rights.setRules(
-            ["client/a", "client/blocked"].map { RightsRule(identity: $0, right: .hold, prefix: "") }, version: 1)
-        let blocked = Array("client/blocked".utf8)
-        _ = rights.setBlocked(blocked.span.bytes, true)
-        let identity = try #require(Identity(name))
-        let seconds = (0..<60 as Range<Int64>).filter { second in
-            if second < 10 { troubles.record(.refused(identity, "why"), rights, now: time(second)) }
-            return troubles.problems(rights, now: time(second)).map(\.cause) == ["it refuses \(name): why"]
+    func testOnlyLastingRefusalsOfAnIdentityWithRightsAreAProblem() {
+        let cases: [(name: String, counts: Bool)] = [
+            ("client/a", true), ("client/stranger", false), ("client/blocked", false),
+        ]
+        forEachCase(cases) { name, counts in
+            var (troubles, rights) = (ClientTroubles(), ClusterRights())
+            _ = rights.setRules(
+                ["client/a", "client/blocked"].map { RightsRule(identity: $0, right: .hold, prefix: "") }, version: 1)
+            let blocked = Array("client/blocked".utf8)
+            _ = rights.setBlocked(blocked.span.bytes, true)
+            let identity = try XCTUnwrap(Identity(name))
+            let seconds = (0..<60 as Range<Int64>).filter { second in
+                if second < 10 { troubles.record(.refused(identity, "why"), rights, now: time(second)) }
+                return troubles.problems(rights, now: time(second)).map(\.cause) == ["it refuses \(name): why"]
+            }
+            XCTAssertEqual(seconds, (counts ? Array(5..<40) : []))
         }
-        #expect(seconds == (counts ? Array(5..<40) : []))
     }
 
-    @Test(arguments: [(60, 15), (3_600, 900), (365 * 86_400, 30 * 86_400)] as [(Int64, Int64)])
-    func warningComesInProportionToTheLifetime(lifetime: Int64, lead: Int64) {
-        let validity = CertificateValidity(from: .zero, until: .zero + .seconds(lifetime))
-        let warnings = [lead, lead - 1].map {
-            validity.warning(about: "credential", of: .anonymous, at: .zero + .seconds(lifetime - $0))
+    func testWarningComesInProportionToTheLifetime() {
+        let cases: [(lifetime: Int64, lead: Int64)] = [(60, 15), (3_600, 900), (365 * 86_400, 30 * 86_400)]
+        forEachCase(cases) { lifetime, lead in
+            let validity = CertificateValidity(from: .zero, until: .zero + .seconds(lifetime))
+            let warnings = [lead, lead - 1].map {
+                validity.warning(about: "credential", of: .anonymous, at: .zero + .seconds(lifetime - $0))
+            }
+            XCTAssertNil(warnings[0])
+            XCTAssertNotNil(warnings[1])
         }
-        #expect(warnings[0] == nil && warnings[1] != nil)
     }
 
-    @Test func followerIsNotReadyWhileItsLeaderSaysThatItLags() throws {
+    func testFollowerIsNotReadyWhileItsLeaderSaysThatItLags() throws {
         var scene = try ForwardingTests.Scene()
         func isReady(lacking count: UInt64) -> Bool {
             for _ in 0..<10 {
@@ -73,18 +83,19 @@ struct OutageTests {
             }
             return scene.follower.node.now.monotonic < scene.follower.node.replica.readyUntil
         }
-        #expect([0, 1, 0].map { isReady(lacking: $0) } == [true, false, true])
+        XCTAssertEqual([0, 1, 0].map { isReady(lacking: $0) }, [true, false, true])
     }
 
-    @Test func divergedLeaderLogIsReported() throws {
+    func testDivergedLeaderLogIsReported() throws {
         var follower = try ScriptedFollower()
         follower.runSeconds(2, leading: true)
-        #expect(!follower.node.logged.contains { $0.event == "log_diverged" })
+        assertNone(follower.node.logged) { $0.event == "log_diverged" }
         for _ in 0..<20 {
             follower.contradictCommittedEntry()
             follower.runSeconds(1, leading: true)
         }
         let lines = follower.node.logged.filter { $0.event == "log_diverged" }
-        #expect(lines.count == 1 && lines.first?.level == .error)
+        XCTAssertEqual(lines.count, 1)
+        XCTAssertEqual(lines.first?.level, .error)
     }
 }

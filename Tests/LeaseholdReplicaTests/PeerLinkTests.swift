@@ -1,11 +1,11 @@
 import LeaseholdBase
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct PeerLinkTests {
+final class PeerLinkTests: XCTestCase {
     private let connection = ConnectionID(slot: 1, generation: 1)
 
     private func openLink() -> PeerLink {
@@ -15,49 +15,49 @@ struct PeerLinkTests {
         return link
     }
 
-    @Test func unresponsiveLinkIsClosed() {
+    func testUnresponsiveLinkIsClosed() {
         var link = openLink()
-        #expect(link.deadline == MonotonicTime(0))
+        XCTAssertEqual(link.deadline, MonotonicTime(0))
         guard case .probe(connection) = link.nextAction(now: link.deadline) else {
-            Issue.record("a used link was not probed")
+            XCTFail("a used link was not probed")
             return
         }
         link.recordProbe(CorrelationID(1), now: link.deadline)
         let late = link.deadline
         guard case .wait = link.nextAction(now: late - Nanoseconds(1)), case .redial = link.nextAction(now: late) else {
-            Issue.record("another connection must be dialed exactly when the response is late")
+            XCTFail("another connection must be dialed exactly when the response is late")
             return
         }
         link.beginReplacement(now: late)
         let end = link.pendingProbe.map { $0.at + .seconds(1) } ?? .never
         guard case .wait = link.nextAction(now: end - Nanoseconds(1)) else {
-            Issue.record("the connection was closed too early")
+            XCTFail("the connection was closed too early")
             return
         }
         guard case .close(connection) = link.nextAction(now: end) else {
-            Issue.record("an unresponsive connection was kept")
+            XCTFail("an unresponsive connection was kept")
             return
         }
     }
 
-    @Test func linkStaysOpenWhileThePeerAcknowledgesData() {
+    func testLinkStaysOpenWhileThePeerAcknowledgesData() {
         var (link, now) = (openLink(), MonotonicTime(0))
         link.recordProbe(CorrelationID(1), now: now)
         for _ in 0..<200 {
             now = now + .milliseconds(130)
-            #expect(link.deadline > now)
+            XCTAssertGreaterThan(link.deadline, now)
             link.recordAcknowledgement(now: now)
         }
         link.beginReplacement(now: link.deadline)
         guard case .close(connection) = link.nextAction(now: now + .seconds(2)) else {
-            Issue.record("a connection was kept after the acknowledgements had ended")
+            XCTFail("a connection was kept after the acknowledgements had ended")
             return
         }
         link.recordProbeRoundTrip(since: MonotonicTime(0), now: now)
-        #expect(link.roundTrip == .zero, "the wait behind data is no distance")
+        XCTAssertEqual(link.roundTrip, .zero, "the wait behind data is no distance")
     }
 
-    @Test func slowDialStartsAnotherDial() {
+    func testSlowDialStartsAnotherDial() {
         var link = PeerLink(
             id: NodeID(2), address: "a:1", incarnation: Incarnation(3), driftPartsPerMillion: 10_000)
         link.addresses.alternatives = ["b:1"]
@@ -67,55 +67,60 @@ struct PeerLinkTests {
             if link.isDialDue(now: now) { dialed.append(link.beginDial(now: now)) }
             now = now + .milliseconds(50)
         }
-        #expect(dialed.count == PeerLink.maxDials && dialed.prefix(3) == ["a:1", "b:1", "a:1"])
+        XCTAssertEqual(dialed.count, PeerLink.maxDials)
+        XCTAssertEqual(dialed.prefix(3), ["a:1", "b:1", "a:1"])
         let isDown = link.recordDialFailure(now: now, random: &random)
-        #expect(!isDown, "other dials are in progress")
+        XCTAssertFalse(isDown, "other dials are in progress")
         let isUsed = link.recordDial(connection, at: "b:1", now: now)
-        #expect(isUsed && link.uses(connection))
+        XCTAssertTrue(isUsed)
+        XCTAssertTrue(link.uses(connection))
         let isOtherUsed = link.recordDial(ConnectionID(slot: 2, generation: 1), at: "a:1", now: now)
-        #expect(!isOtherUsed, "the first connection is used")
+        XCTAssertFalse(isOtherUsed, "the first connection is used")
         link.completeHandshake(on: connection, now: now)
-        #expect(link.addresses.connected == "b:1")
+        XCTAssertEqual(link.addresses.connected, "b:1")
         _ = link.recordLoss(of: connection, now: now, random: &random)
         let next = link.beginDial(now: now + .seconds(1))
-        #expect(next == "b:1", "the last good address comes first")
+        XCTAssertEqual(next, "b:1", "the last good address comes first")
     }
 
-    @Test func replacementTakesOverOnceOpen() {
+    func testReplacementTakesOverOnceOpen() {
         var (link, now, random) = (openLink(), MonotonicTime(1_000_000_000), RandomSource(seed: 1))
         let (second, third) = (ConnectionID(slot: 2, generation: 1), ConnectionID(slot: 3, generation: 1))
         link.recordProbe(CorrelationID(1), now: now)
         link.beginReplacement(now: now)
-        #expect(link.isDialDue(now: now))
+        XCTAssertTrue(link.isDialDue(now: now))
         _ = link.beginDial(now: now)
         let isUsed = link.recordDial(second, at: "127.0.0.1:1", now: now)
-        #expect(isUsed && link.openConnection == connection)
+        XCTAssertTrue(isUsed)
+        XCTAssertEqual(link.openConnection, connection)
         let replaced = link.completeHandshake(on: second, now: now)
-        #expect(replaced == connection)
-        #expect(link.openConnection == second && link.connections == [second])
+        XCTAssertEqual(replaced, connection)
+        XCTAssertEqual(link.openConnection, second)
+        XCTAssertEqual(link.connections, [second])
         // Losing the replacement does not affect the open connection.
         link.beginReplacement(now: now)
         _ = link.beginDial(now: now)
         _ = link.recordDial(third, at: "127.0.0.1:1", now: now)
         let isDown = link.recordLoss(of: third, now: now, random: &random)
-        #expect(!isDown && link.openConnection == second)
+        XCTAssertFalse(isDown)
+        XCTAssertEqual(link.openConnection, second)
         now = now + .seconds(1)
         link.recordProbeResponse()
-        #expect(!link.isDialDue(now: now), "the open connection works")
+        XCTAssertFalse(link.isDialDue(now: now), "the open connection works")
     }
 
-    @Test func idleLinkIsProbedForClockReports() {
+    func testIdleLinkIsProbedForClockReports() {
         var link = openLink()
         link.recordProbe(CorrelationID(1), now: MonotonicTime(0))
         link.recordProbeResponse()
-        #expect(link.deadline == MonotonicTime(0) + ReplicaLimits.linkProbeInterval)
+        XCTAssertEqual(link.deadline, MonotonicTime(0) + ReplicaLimits.linkProbeInterval)
         guard case .probe(connection) = link.nextAction(now: link.deadline) else {
-            Issue.record("a link with clock reports was not probed")
+            XCTFail("a link with clock reports was not probed")
             return
         }
     }
 
-    @Test func closingAConnectionResetsTheClockComparison() {
+    func testClosingAConnectionResetsTheClockComparison() {
         var link = openLink()
         let second: UInt64 = 1_000_000_000
         for turn in 0...3 as ClosedRange<UInt64> {
@@ -123,22 +128,23 @@ struct PeerLinkTests {
             link.clock.recordExchange(
                 sentAt: MonotonicTime(sent), reading: MonotonicTime(turn * second), receivedAt: MonotonicTime(sent + 1))
         }
-        #expect(link.clock.verdict == .behind)
+        XCTAssertEqual(link.clock.verdict, .behind)
         var random = RandomSource(seed: 1)
         link.recordOpenConnectionLoss(now: MonotonicTime(20 * second), random: &random)
-        #expect(link.clock.verdict == .unknown)
+        XCTAssertEqual(link.clock.verdict, .unknown)
     }
 
-    @Test func retiredConnectionIsUsedUntilAnotherIsOpen() {
+    func testRetiredConnectionIsUsedUntilAnotherIsOpen() {
         var (link, now) = (openLink(), MonotonicTime(1_000_000_000))
         let second = ConnectionID(slot: 2, generation: 1)
         link.retire(connection, now: now)
         link.recordProbeResponse()
-        #expect(link.isDialDue(now: now))
+        XCTAssertTrue(link.isDialDue(now: now))
         _ = link.beginDial(now: now)
         _ = link.recordDial(second, at: "127.0.0.1:1", now: now)
-        #expect(link.openConnection == connection)
+        XCTAssertEqual(link.openConnection, connection)
         let replaced = link.completeHandshake(on: second, now: now)
-        #expect(replaced == connection && !link.isDialDue(now: now))
+        XCTAssertEqual(replaced, connection)
+        XCTAssertFalse(link.isDialDue(now: now))
     }
 }

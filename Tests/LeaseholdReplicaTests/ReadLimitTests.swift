@@ -2,12 +2,13 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// Many large reads at once.
-struct ReadLimitTests {
+final class ReadLimitTests: XCTestCase {
     /// A node with more leases than fit on a page. A page has a little more than 512 KiB.
     private func nodeWithManyLeases() throws -> SingleNode {
         var node = try SingleNode(journalBytesMax: 16 << 20)
@@ -21,7 +22,8 @@ struct ReadLimitTests {
             node.runTurn()
         }
         let responses = try node.takeResponses()
-        #expect(responses.count == 140 && node.replica.machine.claimCount == 140)
+        XCTAssertEqual(responses.count, 140)
+        XCTAssertEqual(node.replica.machine.claimCount, 140)
         return node
     }
 
@@ -38,22 +40,25 @@ struct ReadLimitTests {
         node.receiveFromClient(frames)
     }
 
-    @Test func readsBeyondTheTurnLimitAreDeferred() throws {
+    func testReadsBeyondTheTurnLimitAreDeferred() throws {
         var node = try nodeWithManyLeases()
         requestPages(of: &node, isStale: false)
         node.replica.endTurn(now: node.now)
-        #expect(node.replica.reads.bytesThisTurn >= ReplicaLimits.readBytesPerTurn)
-        #expect(node.replica.outgoing.count < ReplicaLimits.readBytesPerTurn + WireLimits.frameBytes)
-        #expect(node.replica.pendingReadCount > 0 && node.replica.deadline <= node.now.monotonic)
-        #expect(node.replica.marks.contains(.readsDeferred) && node.replica.violations() == [])
+        XCTAssertGreaterThanOrEqual(node.replica.reads.bytesThisTurn, ReplicaLimits.readBytesPerTurn)
+        XCTAssertLessThan(node.replica.outgoing.count, ReplicaLimits.readBytesPerTurn + WireLimits.frameBytes)
+        XCTAssertGreaterThan(node.replica.pendingReadCount, 0)
+        XCTAssertLessThanOrEqual(node.replica.deadline, node.now.monotonic)
+        assertContains(node.replica.marks, .readsDeferred)
+        XCTAssertEqual(node.replica.violations(), [])
         for _ in 0..<4 { node.runTurn() }
         let responses = try node.takeResponses()
-        #expect(responses.map(\.header.correlation.rawValue) == [1, 2, 3, 4, 5, 6, 7, 8])
-        #expect(responses.allSatisfy { $0.header.kind == .page } && node.replica.pendingReadCount == 0)
+        XCTAssertEqual(responses.map(\.header.correlation.rawValue), [1, 2, 3, 4, 5, 6, 7, 8])
+        assertAll(responses) { $0.header.kind == .page }
+        XCTAssertEqual(node.replica.pendingReadCount, 0)
     }
 
     /// Checking a token examines every holder, although the response is short.
-    @Test func readsAreChargedPerClaim() throws {
+    func testReadsAreChargedPerClaim() throws {
         var node = try SingleNode(journalBytesMax: 16 << 20)
         for sequence in 1...200 as ClosedRange<UInt64> {
             let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
@@ -63,7 +68,8 @@ struct ReadLimitTests {
             node.receiveFromClient(node.frame(Command(header, .acquire(acquire)), correlation: sequence))
             node.runTurn()
         }
-        #expect(try node.takeResponses().count == 200 && node.replica.machine.claimCount == 200)
+        XCTAssertEqual(try node.takeResponses().count, 200)
+        XCTAssertEqual(node.replica.machine.claimCount, 200)
         var body: [UInt8] = []
         TokenRequest.encode(name: "service", token: FencingToken(1), into: &body)
         var frames: [UInt8] = []
@@ -75,81 +81,92 @@ struct ReadLimitTests {
         node.receiveFromClient(frames)
         node.replica.endTurn(now: node.now)
         let maxResponses = ReplicaLimits.readBytesPerTurn / (200 * ReplicaLimits.readBytesPerClaim) + 1
-        #expect(node.replica.pendingReadCount >= 1_000 - maxResponses && node.replica.pendingReadCount < 1_000)
+        XCTAssertGreaterThanOrEqual(node.replica.pendingReadCount, 1_000 - maxResponses)
+        XCTAssertLessThan(node.replica.pendingReadCount, 1_000)
         for _ in 0..<4 { node.runTurn() }
-        #expect(try node.takeResponses().count == 1_000)
+        XCTAssertEqual(try node.takeResponses().count, 1_000)
     }
 
-    @Test func staleReadsBeyondTheTurnLimitAreRefused() throws {
+    func testStaleReadsBeyondTheTurnLimitAreRefused() throws {
         var node = try nodeWithManyLeases()
         requestPages(of: &node, isStale: true)
-        #expect(node.replica.outgoing.count < ReplicaLimits.localReadBytesPerTurn + WireLimits.frameBytes)
-        #expect(node.replica.marks.contains(.shareUsedUp))
+        XCTAssertLessThan(node.replica.outgoing.count, ReplicaLimits.localReadBytesPerTurn + WireLimits.frameBytes)
+        assertContains(node.replica.marks, .shareUsedUp)
         node.runTurn()
         let responses = try node.takeResponses()
         let refused = responses.filter { $0.header.kind == .refused }
-        #expect(responses.count == 8 && (1..<8).contains(refused.count))
+        XCTAssertEqual(responses.count, 8)
+        assertContains((1..<8), refused.count)
         for response in refused {
             let refusal = try response.refusal()
-            #expect(refusal.code == .overloaded && refusal.retryAfter > .zero)
+            XCTAssertEqual(refusal.code, .overloaded)
+            XCTAssertGreaterThan(refusal.retryAfter, .zero)
         }
         requestPages(of: &node, isStale: true)
         node.runTurn()
-        #expect(try node.takeResponses().first?.header.kind == .page, "the next turn has room again")
+        XCTAssertEqual(try node.takeResponses().first?.header.kind, .page, "the next turn has room again")
     }
 
     /// A client with a slow connection reads its responses, and must not be disconnected.
-    @Test func readsWaitForBackpressureToEnd() throws {
+    func testReadsWaitForBackpressureToEnd() throws {
         var node = try nodeWithManyLeases()
         requestPages(of: &node, isStale: false)
         node.runTurn()
         let first = try node.takeResponses().count
-        #expect((1..<8).contains(first))
+        assertContains((1..<8), first)
         node.replica.setBackpressure(on: node.client, true)
         for _ in 0..<4 { node.runTurn() }
-        #expect(try node.takeResponses().isEmpty && node.replica.pendingReadCount == 8 - first)
-        #expect(node.replica.deadline > node.now.monotonic && node.replica.marks.contains(.readPaused))
+        assertEmpty(try node.takeResponses())
+        XCTAssertEqual(node.replica.pendingReadCount, 8 - first)
+        XCTAssertGreaterThan(node.replica.deadline, node.now.monotonic)
+        assertContains(node.replica.marks, .readPaused)
         node.replica.setBackpressure(on: node.client, false)
         for _ in 0..<4 { node.runTurn() }
-        #expect(try node.takeResponses().count == 8 - first && node.replica.pendingReadCount == 0)
+        XCTAssertEqual(try node.takeResponses().count, 8 - first)
+        XCTAssertEqual(node.replica.pendingReadCount, 0)
     }
 
-    @Test(arguments: [false, true]) func assignmentIsRefusedUnderBackpressure(hasBackpressure: Bool) throws {
-        var node = try nodeWithManyLeases()
-        var body: [UInt8] = []
-        AssignmentRequest(group: "orders").encode(into: &body)
-        node.replica.setBackpressure(on: node.client, hasBackpressure)
-        #expect(try node.request(.assignment, body)?.header.kind == (hasBackpressure ? .refused : .assignment))
+    func testAssignmentIsRefusedUnderBackpressure() {
+        forEachCase([false, true]) { hasBackpressure in
+            var node = try nodeWithManyLeases()
+            var body: [UInt8] = []
+            AssignmentRequest(group: "orders").encode(into: &body)
+            node.replica.setBackpressure(on: node.client, hasBackpressure)
+            XCTAssertEqual(try node.request(.assignment, body)?.header.kind, (hasBackpressure ? .refused : .assignment))
+        }
     }
 
-    @Test func slowReaderIsDisconnected() throws {
+    func testSlowReaderIsDisconnected() throws {
         var node = try nodeWithManyLeases()
         node.replica.setBackpressure(on: node.client, true)
         requestPages(of: &node, isStale: false)
         node.runTurn()
-        #expect(node.replica.pendingReadCount == 8 && node.replica.clientConnectionCount == 1)
+        XCTAssertEqual(node.replica.pendingReadCount, 8)
+        XCTAssertEqual(node.replica.clientConnectionCount, 1)
         for _ in 0..<35 {
             node.time += 1_000_000_000
             node.runTurn()
         }
-        #expect(node.replica.pendingReadCount == 0 && node.replica.clientConnectionCount == 0)
+        XCTAssertEqual(node.replica.pendingReadCount, 0)
+        XCTAssertEqual(node.replica.clientConnectionCount, 0)
     }
 
-    @Test func closedConnectionGetsNoResponse() throws {
+    func testClosedConnectionGetsNoResponse() throws {
         var node = try nodeWithManyLeases()
         requestPages(of: &node, isStale: false)
-        #expect(node.replica.pendingReadCount == 8)
+        XCTAssertEqual(node.replica.pendingReadCount, 8)
         node.replica.closed(node.client, now: node.now)
         node.replica.endTurn(now: node.now)
-        #expect(node.replica.pendingReadCount == 0 && node.replica.reads.bytesThisTurn == 0)
+        XCTAssertEqual(node.replica.pendingReadCount, 0)
+        XCTAssertEqual(node.replica.reads.bytesThisTurn, 0)
     }
 
     /// All responses of a turn may be for one connection, on top of earlier ones that it has not sent yet.
-    @Test func turnLimitFitsIntoAConnectionsOutput() {
+    func testTurnLimitFitsIntoAConnectionsOutput() {
         let limits = ConnectionLimits()
         // A page ends with the view that exceeds its size, and a view with the holder that exceeds its own.
         let response = (512 << 10) + Limits.viewBytes + 2 * Limits.valueBytes
         let (linearizable, stale) = (ReplicaLimits.readBytesPerTurn, ReplicaLimits.localReadBytesPerTurn * 3 / 4)
-        #expect(linearizable + stale + 2 * response + limits.outputHighWatermark < limits.maxOutputBytes)
+        XCTAssertLessThan(linearizable + stale + 2 * response + limits.outputHighWatermark, limits.maxOutputBytes)
     }
 }

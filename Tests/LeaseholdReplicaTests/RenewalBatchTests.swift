@@ -2,10 +2,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// When renewals wait for others.
-struct RenewalBatchTests {
+final class RenewalBatchTests: XCTestCase {
     /// A leader with 20 leases of 10 s. It has just renewed the first one.
     private struct Scene {
         var node: SingleNode
@@ -22,7 +23,7 @@ struct RenewalBatchTests {
                 node.runTurn()
             }
             let answered = try step(renewing: 0)
-            #expect(answered == 1, "the first renewal after a pause does not wait")
+            XCTAssertEqual(answered, 1, "the first renewal after a pause does not wait")
         }
 
         /// Runs a turn a millisecond later, and returns the number of responses.
@@ -32,47 +33,49 @@ struct RenewalBatchTests {
                 node.receiveFromClient(node.frame(.renew([Renewal(claimID: claims[position])]), correlation: 100))
             }
             node.runTurn()
-            #expect(node.replica.violations() == [])
+            XCTAssertEqual(node.replica.violations(), [])
             return try node.takeResponses().count
         }
     }
 
-    @Test func routineRenewalsShareAnEntryForTenMilliseconds() throws {
+    func testRoutineRenewalsShareAnEntryForTenMilliseconds() throws {
         var scene = try Scene()
         let before = scene.node.replica.appliedIndex
         let answered = try (1...10).map { try scene.step(renewing: $0) }
-        #expect(answered == [0, 0, 0, 0, 0, 0, 0, 0, 0, 10])
-        #expect(scene.node.replica.appliedIndex == before.next)
+        XCTAssertEqual(answered, [0, 0, 0, 0, 0, 0, 0, 0, 0, 10])
+        XCTAssertEqual(scene.node.replica.appliedIndex, before.next)
     }
 
-    @Test func waitEndsWhenNoFurtherRenewalArrives() throws {
+    func testWaitEndsWhenNoFurtherRenewalArrives() throws {
         var scene = try Scene()
-        #expect(try scene.step(renewing: 1) == 0)
-        #expect(scene.node.replica.deadline == scene.node.now.monotonic + .milliseconds(2))
+        XCTAssertEqual(try scene.step(renewing: 1), 0)
+        XCTAssertEqual(scene.node.replica.deadline, scene.node.now.monotonic + .milliseconds(2))
         let answered = try [scene.step(), scene.step()]
-        #expect(answered == [0, 1])
+        XCTAssertEqual(answered, [0, 1])
     }
 
-    @Test(arguments: [500, 6_000]) func frequentOrLateRenewalDoesNotWait(age: Int) throws {
-        var scene = try Scene(ageInMilliseconds: age)
-        #expect(try scene.step(renewing: 1) == 1)
+    func testFrequentOrLateRenewalDoesNotWait() {
+        forEachCase([500, 6_000]) { age in
+            var scene = try Scene(ageInMilliseconds: age)
+            XCTAssertEqual(try scene.step(renewing: 1), 1)
+        }
     }
 
-    @Test func renewalThatCannotWaitTakesTheOthersAlong() throws {
+    func testRenewalThatCannotWaitTakesTheOthersAlong() throws {
         var scene = try Scene()
         let answered = try [scene.step(renewing: 1), scene.step(renewing: 0)]
-        #expect(answered == [0, 2])
+        XCTAssertEqual(answered, [0, 2])
     }
 
-    @Test func releaseDoesNotOvertakeAWaitingRenewal() throws {
+    func testReleaseDoesNotOvertakeAWaitingRenewal() throws {
         var scene = try Scene()
-        #expect(try scene.step(renewing: 1) == 0)
+        XCTAssertEqual(try scene.step(renewing: 1), 0)
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(21))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: scene.node.replica.appliedLogTime)
         let release = Command(header, .release(ClaimReference(id: scene.claims[1])))
         scene.node.receiveFromClient(scene.node.frame(release, correlation: 101))
         scene.node.runTurn()
-        #expect(try scene.node.takeResponses().map(\.header.correlation.rawValue) == [100, 101])
+        XCTAssertEqual(try scene.node.takeResponses().map(\.header.correlation.rawValue), [100, 101])
     }
 }

@@ -4,10 +4,11 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// What a node allows its clients.
-struct RightsTests {
+final class RightsTests: XCTestCase {
     private let connections = (
         admin: ConnectionID(slot: 3, generation: 1), worker: ConnectionID(slot: 4, generation: 1)
     )
@@ -17,7 +18,7 @@ struct RightsTests {
         var node = try SingleNode()
         for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
             node.client = connection
-            node.connectClient(as: try #require(Identity(name)))
+            node.connectClient(as: try XCTUnwrap(Identity(name)))
         }
         return node
     }
@@ -39,8 +40,8 @@ struct RightsTests {
     }
 
     private func denial(_ response: SingleNode.Response?) throws -> LeaseError {
-        let response = try #require(response)
-        #expect(response.header.kind == .invalidRequest)
+        let response = try XCTUnwrap(response)
+        XCTAssertEqual(response.header.kind, .invalidRequest)
         var reader = ByteReader(response.body.span.bytes)
         return try LeaseError(decoding: &reader)
     }
@@ -62,80 +63,83 @@ struct RightsTests {
         RightsRule(identity: "client/*", right: .read, prefix: prefix)
     }
 
-    @Test func clientsDoNotAdminister() throws {
+    func testClientsDoNotAdminister() throws {
         var node = try node()
         let expected = LeaseError.denied(identity: "client/worker", .administer, name: "")
         var (transfer, removal): ([UInt8], [UInt8]) = ([], [])
         TransferRequest(target: nil).encode(into: &transfer)
         MembershipChangeRequest(remove: [NodeID(1)]).encode(into: &removal)
-        #expect(try denial(node.request(.transfer, transfer)) == expected)
-        #expect(try denial(node.request(.changeMembers, removal)) == expected)
-        #expect(try denial(node.request(.rights, [])) == expected)
-        #expect(try node.request(.members, [])?.header.kind == .members)
+        XCTAssertEqual(try denial(node.request(.transfer, transfer)), expected)
+        XCTAssertEqual(try denial(node.request(.changeMembers, removal)), expected)
+        XCTAssertEqual(try denial(node.request(.rights, [])), expected)
+        XCTAssertEqual(try node.request(.members, [])?.header.kind, .members)
     }
 
-    @Test func followersLeaveDenialsToTheLeader() throws {
+    func testFollowersLeaveDenialsToTheLeader() throws {
         var node = try node()
         let configuration = node.replica.configuration
         node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
-        node.connectClient(as: try #require(Identity("client/worker")))
-        #expect(!node.replica.isLeader)
-        #expect(try node.request(.rights, [])?.header.kind == .notLeader)
+        node.connectClient(as: try XCTUnwrap(Identity("client/worker")))
+        XCTAssertFalse(node.replica.isLeader)
+        XCTAssertEqual(try node.request(.rights, [])?.header.kind, .notLeader)
         // Every node serves snapshots from its own disk.
-        #expect(try denial(node.request(.snapshot, [])) == .denied(identity: "client/worker", .backup, name: ""))
+        XCTAssertEqual(try denial(node.request(.snapshot, [])), .denied(identity: "client/worker", .backup, name: ""))
     }
 
     /// A worker would otherwise keep asking an isolated node, although the cluster has restored its right.
-    @Test func onlyACurrentNodeDeniesAnAssignment() throws {
+    func testOnlyACurrentNodeDeniesAnAssignment() throws {
         var follower = try ScriptedFollower()
         commit(readRule("jobs/"), at: &follower, sequence: 1)
         follower.node.client = connections.worker
-        follower.node.connectClient(as: try #require(Identity("client/worker")))
+        follower.node.connectClient(as: try XCTUnwrap(Identity("client/worker")))
         func read(from index: LogIndex) throws -> SingleNode.Response {
             var body: [UInt8] = []
             AssignmentRequest(group: "orders", minIndex: index).encode(into: &body)
-            return try #require(try follower.node.request(.assignment, body))
+            return try XCTUnwrap(try follower.node.request(.assignment, body))
         }
         func expectNotReady(_ response: SingleNode.Response) throws {
-            try #require(response.header.kind == .refused)
+            try requireEqual(response.header.kind, .refused)
             let refusal = try Refusal(decoding: response.body.span.bytes)
-            #expect(refusal.code == .notReady)
+            XCTAssertEqual(refusal.code, .notReady)
         }
         let applied = follower.node.replica.appliedIndex
-        #expect(try denial(read(from: applied)).code == "denied")
+        XCTAssertEqual(try denial(read(from: applied)).code, "denied")
         try expectNotReady(read(from: applied.next))
         follower.node.time += 2_000_000_000
-        #expect(try read(from: applied).header.kind == .notLeader)
+        XCTAssertEqual(try read(from: applied).header.kind, .notLeader)
     }
 
     /// A follower may lack the first rule for a caller. Status and metrics need no rule, and must work without a leader.
-    @Test(arguments: [
-        ("client/worker", true, ResponseKind.identityStatus), ("client/new", false, .identityStatus),
-        ("client/new", true, .notLeader),
-    ])
-    func followerLeavesTheDenialOfACallerToTheLeader(name: String, needsRights: Bool, expected: ResponseKind) throws {
-        var follower = try ScriptedFollower()
-        commit(RightsRule(identity: "client/worker", right: .read, prefix: "jobs/"), at: &follower, sequence: 1)
-        follower.node.client = connections.admin
-        follower.node.connectClient(as: try #require(Identity("admin/ana")))
-        var body: [UInt8] = []
-        IdentityCheckRequest(.certificate(try #require(Identity(name))), needsRights: needsRights).encode(into: &body)
-        #expect(try follower.node.request(.checkIdentity, body)?.header.kind == expected)
+    func testFollowerLeavesTheDenialOfACallerToTheLeader() {
+        let cases: [(name: String, needsRights: Bool, expected: ResponseKind)] = [
+            ("client/worker", true, ResponseKind.identityStatus), ("client/new", false, .identityStatus),
+            ("client/new", true, .notLeader),
+        ]
+        forEachCase(cases) { name, needsRights, expected in
+            var follower = try ScriptedFollower()
+            commit(RightsRule(identity: "client/worker", right: .read, prefix: "jobs/"), at: &follower, sequence: 1)
+            follower.node.client = connections.admin
+            follower.node.connectClient(as: try XCTUnwrap(Identity("admin/ana")))
+            var body: [UInt8] = []
+            IdentityCheckRequest(.certificate(try XCTUnwrap(Identity(name))), needsRights: needsRights).encode(
+                into: &body)
+            XCTAssertEqual(try follower.node.request(.checkIdentity, body)?.header.kind, expected)
+        }
     }
 
-    @Test func readsNeedARightToAllNamesTheyCover() throws {
+    func testReadsNeedARightToAllNamesTheyCover() throws {
         var node = try node()
-        #expect(try denial(node.request(.list, list(""))) == .denied(identity: "client/worker", .read, name: ""))
+        XCTAssertEqual(try denial(node.request(.list, list(""))), .denied(identity: "client/worker", .read, name: ""))
         let rule = RightsRule(identity: "client/*", right: .read, prefix: "jobs/")
         try change(.setRules([rule], replacing: 0), &node, sequence: 1)
-        #expect(node.replica.machine.rights.rules == [rule])
-        #expect(try node.request(.list, list("jobs/a"))?.header.kind == .page)
-        #expect(
-            try denial(node.request(.list, list("job")))
-                == .denied(identity: "client/worker", .read, name: "job", readable: ["jobs/"]))
+        XCTAssertEqual(node.replica.machine.rights.rules, [rule])
+        XCTAssertEqual(try node.request(.list, list("jobs/a"))?.header.kind, .page)
+        XCTAssertEqual(
+            try denial(node.request(.list, list("job"))),
+            .denied(identity: "client/worker", .read, name: "job", readable: ["jobs/"]))
     }
 
-    @Test func quotasAndIdentitiesAreOnlyForThoseWhoMayReadThem() throws {
+    func testQuotasAndIdentitiesAreOnlyForThoseWhoMayReadThem() throws {
         var node = try node()
         func header(_ number: UInt64, _ identity: String) -> RequestHeader {
             RequestHeader(
@@ -157,46 +161,50 @@ struct RightsTests {
         node.runTurn()
         _ = try node.takeResponses()
         func read() throws -> (quotas: [String], identities: [String]) {
-            let settings = try #require(try node.request(.settings, []))
-            let page = try #require(try node.request(.list, list("jobs/", wantsIdentities: true)))
+            let settings = try XCTUnwrap(try node.request(.settings, []))
+            let page = try XCTUnwrap(try node.request(.list, list("jobs/", wantsIdentities: true)))
             return (
                 try SettingsResponse(decoding: settings.body.span.bytes).quotas.map(\.quota.prefix),
                 try LeasePageResponse(decoding: page.body.span.bytes).identities
             )
         }
         let worker = try read()
-        #expect(worker.quotas == ["jobs/"] && worker.identities == [])
+        XCTAssertEqual(worker.quotas, ["jobs/"])
+        XCTAssertEqual(worker.identities, [])
         node.client = connections.admin
         let admin = try read()
-        #expect(admin.quotas == ["jobs/", "secret/"] && admin.identities == ["client/worker"])
+        XCTAssertEqual(admin.quotas, ["jobs/", "secret/"])
+        XCTAssertEqual(admin.identities, ["client/worker"])
     }
 
     /// The entry that removes a right may be old, so only the repeated request is denied.
-    @Test func watchEndsWithTheRightToRead() throws {
+    func testWatchEndsWithTheRightToRead() throws {
         var node = try node()
         node.allowAllClients()
-        for _ in 1...2 { #expect(try node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted) }
+        for _ in 1...2 { XCTAssertEqual(try node.request(.watch, watch("jobs/"))?.header.kind, .watchStarted) }
         try change(.setRules([readRule("jobs/")], replacing: 0), &node, sequence: 1)
-        #expect(node.replica.watchCount == 2)
+        XCTAssertEqual(node.replica.watchCount, 2)
         try change(.setRules([readRule("other/")], replacing: node.replica.machine.rights.version), &node, sequence: 2)
-        #expect(try node.takeResponses().isEmpty && node.replica.watchCount == 0)
-        #expect(try node.request(.members, []) == nil, "the connection is closed")
-        node.connectClient(as: try #require(Identity("client/worker")))
-        #expect(
-            try denial(node.request(.watch, watch("jobs/")))
-                == .denied(identity: "client/worker", .read, name: "jobs/", readable: ["other/"]))
+        assertEmpty(try node.takeResponses())
+        XCTAssertEqual(node.replica.watchCount, 0)
+        XCTAssertNil(try node.request(.members, []), "the connection is closed")
+        node.connectClient(as: try XCTUnwrap(Identity("client/worker")))
+        XCTAssertEqual(
+            try denial(node.request(.watch, watch("jobs/"))),
+            .denied(identity: "client/worker", .read, name: "jobs/", readable: ["other/"]))
     }
 
     /// A denial ends a watch. A node that was cut off or removed may not know a rule that allows it.
-    @Test func nodeWithoutALeaderDoesNotDenyAWatch() throws {
+    func testNodeWithoutALeaderDoesNotDenyAWatch() throws {
         var node = try node()
         try change(.setRules([readRule("other/")], replacing: 0), &node, sequence: 1)
         try change(.block("client/other"), &node, sequence: 2)
         node.replica = try Replica.open(node.replica.configuration, disk: &node.disk, seed: 8, now: node.now)
-        node.connectClient(as: try #require(Identity("client/worker")))
-        let response = try #require(try node.request(.watch, watch("jobs/")))
-        #expect(try response.header.kind == .refused && Refusal(decoding: response.body.span.bytes).code == .notReady)
-        #expect(node.replica.watchCount == 0)
+        node.connectClient(as: try XCTUnwrap(Identity("client/worker")))
+        let response = try XCTUnwrap(try node.request(.watch, watch("jobs/")))
+        XCTAssertEqual(response.header.kind, .refused)
+        XCTAssertEqual(try Refusal(decoding: response.body.span.bytes).code, .notReady)
+        XCTAssertEqual(node.replica.watchCount, 0)
     }
 
     /// Commits a rule at a follower.
@@ -212,39 +220,42 @@ struct RightsTests {
         var scene = try ForwardingTests.Scene()
         commit(readRule("other/"), at: &scene.follower, sequence: 1)
         scene.follower.node.client = connections.worker
-        scene.follower.node.connectClient(as: try #require(Identity("client/worker")))
+        scene.follower.node.connectClient(as: try XCTUnwrap(Identity("client/worker")))
         scene.ask(.watch, watch("jobs/"), isForwardable: false)
         try scene.answerReadIndex(scene.follower.node.replica.appliedIndex.next)
-        #expect(try scene.take().responses.isEmpty)
+        assertEmpty(try scene.take().responses)
         return scene
     }
 
     /// A follower with heartbeats can still lack the latest entry.
-    @Test(arguments: [true, false]) func followerCatchesUpBeforeItDeniesAWatch(isGranted: Bool) throws {
-        var follower = try followerWithDeniedWatch().follower
-        commit(readRule(isGranted ? "jobs/" : "third/"), at: &follower, sequence: 2)
-        let response = try follower.node.takeResponses().first
-        if isGranted {
-            #expect(response?.header.kind == .refused)
-            #expect(try follower.node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted)
-        } else {
-            #expect(
-                try denial(response) == .denied(identity: "client/worker", .read, name: "jobs/", readable: ["third/"]))
+    func testFollowerCatchesUpBeforeItDeniesAWatch() {
+        forEachCase([true, false]) { isGranted in
+            var follower = try followerWithDeniedWatch().follower
+            commit(readRule(isGranted ? "jobs/" : "third/"), at: &follower, sequence: 2)
+            let response = try follower.node.takeResponses().first
+            if isGranted {
+                XCTAssertEqual(response?.header.kind, .refused)
+                XCTAssertEqual(try follower.node.request(.watch, watch("jobs/"))?.header.kind, .watchStarted)
+            } else {
+                XCTAssertEqual(
+                    try denial(response), .denied(identity: "client/worker", .read, name: "jobs/", readable: ["third/"])
+                )
+            }
         }
     }
 
-    @Test func followerThatDoesNotCatchUpRefusesAWatchAsNotReady() throws {
+    func testFollowerThatDoesNotCatchUpRefusesAWatchAsNotReady() throws {
         var follower = try followerWithDeniedWatch().follower
         follower.runSeconds(4, leading: true)
-        #expect(try follower.node.takeResponses().isEmpty)
+        assertEmpty(try follower.node.takeResponses())
         follower.runSeconds(1, leading: true)
-        #expect(try follower.node.takeResponses().map(\.header.kind) == [.refused])
+        XCTAssertEqual(try follower.node.takeResponses().map(\.header.kind), [.refused])
     }
 
-    @Test func deniedWatchesLeaveRoomForNewCredentials() throws {
+    func testDeniedWatchesLeaveRoomForNewCredentials() throws {
         var scene = try followerWithDeniedWatch()
         for _ in 0..<ReplicaLimits.pendingRefusals * 3 / 4 { scene.ask(.watch, watch("jobs/"), isForwardable: false) }
-        #expect(try scene.take().responses.map(\.kind) == [.refused])
+        XCTAssertEqual(try scene.take().responses.map(\.kind), [.refused])
         let client = ConnectionID(slot: 30, generation: 1)
         scene.follower.node.replica.accepted(client, on: .client, as: .anonymous, now: scene.follower.node.now)
         scene.give(client) {
@@ -252,40 +263,40 @@ struct RightsTests {
         }
         let bytes = [UInt8](repeating: 1, count: CredentialHash.byteCount)
         let hash = CredentialHash(bytes.span.bytes)
-        scene.follower.node.replica.credentialHashed(client, try #require(hash))
+        scene.follower.node.replica.credentialHashed(client, try XCTUnwrap(hash))
         scene.turn()
-        #expect(!scene.sent.contains { $0.connection == client }, "the credential waits for its check")
+        assertNone(scene.sent, "the credential waits for its check") { $0.connection == client }
     }
 
-    @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {
+    func testPausedReadNeedsItsRightUntilItIsAnswered() throws {
         var node = try node()
         node.allowAllClients()
         node.replica.setBackpressure(on: node.client, true)
         var body: [UInt8] = []
         ListRequest.encode(prefix: "jobs/", after: "", limit: 10, stale: false, into: &body)
         let early = try node.request(.list, body)
-        #expect(early == nil && node.replica.pendingReadCount == 1)
+        XCTAssertNil(early)
+        XCTAssertEqual(node.replica.pendingReadCount, 1)
         try change(
             .setRules([RightsRule(identity: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
             sequence: 1)
         node.replica.setBackpressure(on: node.client, false)
         node.runTurn()
-        #expect(
-            try denial(node.takeResponses().first) == .denied(identity: "client/worker", .read, name: "jobs/"))
+        XCTAssertEqual(try denial(node.takeResponses().first), .denied(identity: "client/worker", .read, name: "jobs/"))
     }
 
-    @Test func blockEndsConnectionsAndRefusesNewOnes() throws {
+    func testBlockEndsConnectionsAndRefusesNewOnes() throws {
         var node = try node()
         let before = node.replica.clientConnectionCount
         try change(.block("client/worker"), &node, sequence: 1)
-        #expect(node.replica.clientConnectionCount == before - 1)
+        XCTAssertEqual(node.replica.clientConnectionCount, before - 1)
         node.client = ConnectionID(slot: 5, generation: 1)
-        node.connectClient(as: try #require(Identity("client/worker")))
-        #expect(node.replica.clientConnectionCount == before - 1)
+        node.connectClient(as: try XCTUnwrap(Identity("client/worker")))
+        XCTAssertEqual(node.replica.clientConnectionCount, before - 1)
         // A member that nobody listens to would be worse than a removed one.
         try change(.block("node/1"), &node, sequence: 2)
         // The administrator would not get the answer.
         try change(.block("admin/ana"), &node, sequence: 3)
-        #expect(node.replica.machine.rights.blocked == ["client/worker"])
+        XCTAssertEqual(node.replica.machine.rights.blocked, ["client/worker"])
     }
 }

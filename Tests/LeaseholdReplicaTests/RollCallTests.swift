@@ -2,10 +2,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct RollCallTests {
-    @Test func renewalThatAdmitsANewcomerEndsItsWaitForTheAssignment() throws {
+final class RollCallTests: XCTestCase {
+    func testRenewalThatAdmitsANewcomerEndsItsWaitForTheAssignment() throws {
         var node = try SingleNode()
         var claims: [ClaimID] = []
         for worker: UInt64 in 1...2 {
@@ -24,12 +25,12 @@ struct RollCallTests {
         for _ in 1...2 {
             var body: [UInt8] = []
             AssignmentRequest(group: "g", worker: WorkerID(2), knownVersion: version).encode(into: &body)
-            let response = try #require(try node.request(.assignment, body))
+            let response = try XCTUnwrap(try node.request(.assignment, body))
             version = try AssignmentResponse(decoding: response.body.span.bytes).version
         }
-        let older = try #require(claims.first)
+        let older = try XCTUnwrap(claims.first)
         node.receiveFromClient(node.frame(.renew([Renewal(claimID: older)]), correlation: 3))
         node.runTurn()
-        #expect(try node.takeResponses().map(\.header.kind).contains(.assignment))
+        assertContains(try node.takeResponses().map(\.header.kind), .assignment)
     }
 }

@@ -7,7 +7,7 @@ import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 /// A follower. The test plays its leader.
 struct ScriptedFollower {
@@ -24,7 +24,7 @@ struct ScriptedFollower {
     init() throws {
         node = try SingleNode()
         let isAdded = node.addLearner()
-        #expect(isAdded)
+        XCTAssertTrue(isAdded)
         node.verify(SingleNode.second)
         ahead = node
         for number in 1...40 as ClosedRange<UInt64> {

@@ -1,7 +1,7 @@
 import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
-import Testing
+import XCTest
 
 /// Requests of a client that downloads a snapshot.
 extension SingleNode {
@@ -14,17 +14,17 @@ extension SingleNode {
     /// Repeats the request until the snapshot exists.
     mutating func beginDownload(atLeast index: LogIndex) throws -> SnapshotReference {
         for _ in 0..<200 {
-            let response = try #require(try request(.begin(atLeast: index)))
+            let response = try XCTUnwrap(try request(.begin(atLeast: index)))
             if response.header.kind == .snapshot,
                 case .begun(let found) = try SnapshotResponse(decoding: response.body.span.bytes)
             {
                 return found
             }
-            #expect(try response.refusal().code == .inProgress)
+            XCTAssertEqual(try response.refusal().code, .inProgress)
             time += 100_000_000
             runTurn()
         }
-        Issue.record("no snapshot was created")
+        XCTFail("no snapshot was created")
         throw ByteDecodingError.invalid
     }
 
@@ -37,7 +37,7 @@ extension SingleNode {
             runTurn()
             response = try takeResponses().first
         }
-        let got = try #require(response)
+        let got = try XCTUnwrap(response)
         guard case .chunk(let chunk) = try SnapshotResponse(decoding: got.body.span.bytes) else {
             throw ByteDecodingError.invalid
         }
@@ -56,7 +56,7 @@ extension SingleNode {
 extension SingleNode.Response {
     /// The refusal in this response.
     func refusal() throws -> Refusal {
-        #expect(header.kind == .refused)
+        XCTAssertEqual(header.kind, .refused)
         return try Refusal(decoding: body.span.bytes)
     }
 }

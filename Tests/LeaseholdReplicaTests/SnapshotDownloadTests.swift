@@ -6,10 +6,10 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 /// Backups of a running node.
-struct SnapshotDownloadTests {
+final class SnapshotDownloadTests: XCTestCase {
     /// A node that has granted this many leases, and creates snapshots only on request.
     private func node(_ leases: UInt64 = 40, bytesPerSecond: Int = 32 << 20) throws -> SingleNode {
         var node = try SingleNode {
@@ -22,52 +22,56 @@ struct SnapshotDownloadTests {
 
     private func grant(_ node: inout SingleNode, _ number: UInt64) throws {
         node.time += 5_000_000
-        let response = try #require(try node.acquire("jobs/\(number)", ttl: .seconds(600), sequence: number))
-        #expect(response.header.kind == .outcome)
+        let response = try XCTUnwrap(try node.acquire("jobs/\(number)", ttl: .seconds(600), sequence: number))
+        XCTAssertEqual(response.header.kind, .outcome)
     }
 
     private func refusal(_ response: SingleNode.Response?) throws -> ErrorCode {
-        try #require(response).refusal().code
+        try XCTUnwrap(response).refusal().code
     }
 
-    @Test func requestedSnapshotIsACompleteBackup() throws {
+    func testRequestedSnapshotIsACompleteBackup() throws {
         var node = try node()
-        #expect(node.replica.journal.snapshot == nil)
+        XCTAssertNil(node.replica.journal.snapshot)
         let index = node.replica.appliedIndex
         let reference = try node.beginDownload(atLeast: index)
-        #expect(reference.index >= index)
+        XCTAssertGreaterThanOrEqual(reference.index, index)
         let saved = try node.downloadAll(reference)
         var reader = BackupReader(name: "saved", hashSeed: 3)
         try reader.feed(saved.span.bytes)
         let (backup, id) = try reader.finish()
-        #expect(
+        XCTAssertEqual(
             SnapshotReference(
                 position: LogPosition(index: id.lastIndex, term: id.lastTerm), byteCount: id.byteCount,
-                checksum: id.checksum) == reference)
-        #expect(backup.machine.claimCount == 40 && backup.header.lastIndex == reference.index)
+                checksum: id.checksum), reference)
+        XCTAssertEqual(backup.machine.claimCount, 40)
+        XCTAssertEqual(backup.header.lastIndex, reference.index)
         // Another request gets the same snapshot.
-        #expect(try node.beginDownload(atLeast: index) == reference)
-        #expect(node.replica.violations() == [] && node.replica.pendingDownloadCount == 0)
+        XCTAssertEqual(try node.beginDownload(atLeast: index), reference)
+        XCTAssertEqual(node.replica.violations(), [])
+        XCTAssertEqual(node.replica.pendingDownloadCount, 0)
     }
 
     /// The next entry would install the snapshot in the journal, but there is none.
-    @Test func idleNodeCanBeBackedUp() throws {
+    func testIdleNodeCanBeBackedUp() throws {
         var node = try SingleNode()
         let index = node.replica.appliedIndex
         let start = node.time
         let reference = try node.beginDownload(atLeast: index)
         let saved = try node.downloadAll(reference)
-        #expect(reference.index == index && saved.count == reference.byteCount)
-        #expect(node.replica.appliedIndex == index && node.time - start < 5_000_000_000)
+        XCTAssertEqual(reference.index, index)
+        XCTAssertEqual(saved.count, reference.byteCount)
+        XCTAssertEqual(node.replica.appliedIndex, index)
+        XCTAssertLessThan(node.time - start, 5_000_000_000)
         // The next entry installs the same snapshot.
         try grant(&node, 1)
         node.time += 10_000_000
         node.runTurn()
-        #expect(node.replica.journal.snapshot?.id.lastIndex == index)
-        #expect(try node.downloadChunk(of: reference, from: 0).bytes == Array(saved.prefix(700)))
+        XCTAssertEqual(node.replica.journal.snapshot?.id.lastIndex, index)
+        XCTAssertEqual(try node.downloadChunk(of: reference, from: 0).bytes, Array(saved.prefix(700)))
     }
 
-    @Test func nodeWithAHungDiskRefusesAtTheClientsTimeout() throws {
+    func testNodeWithAHungDiskRefusesAtTheClientsTimeout() throws {
         var node = try node()
         node.isDiskWorking = false
         let request = SnapshotRequest.begin(atLeast: node.replica.appliedIndex, timeout: .seconds(3))
@@ -76,60 +80,61 @@ struct SnapshotDownloadTests {
             codes.append(try refusal(node.request(request)))
             node.time += 2_000_000_000
         }
-        #expect(codes == [.inProgress, .inProgress, .backupInterrupted])
+        XCTAssertEqual(codes, [.inProgress, .inProgress, .backupInterrupted])
     }
 
     /// A snapshot was created while the last entry was written. It blocks the next one until another batch installs it.
-    @Test func downloadDoesNotWaitForAnotherEntry() throws {
+    func testDownloadDoesNotWaitForAnotherEntry() throws {
         var node = try SingleNode { $0.snapshotStepBytes = 256 }
-        #expect(try refusal(node.request(.begin(atLeast: node.replica.appliedIndex))) == .inProgress)
+        XCTAssertEqual(try refusal(node.request(.begin(atLeast: node.replica.appliedIndex))), .inProgress)
         // An entry that makes nothing due.
         let renewal = Command.renew([Renewal(claimID: ClaimID(1 << 40), name: "jobs/none")])
         node.receiveFromClient(node.frame(renewal, correlation: 5))
         node.runTurn()
-        #expect(try node.takeResponses().count == 1)
+        XCTAssertEqual(try node.takeResponses().count, 1)
         let index = node.replica.appliedIndex
         for _ in 0..<100 where node.replica.journal.readableSnapshot == nil {
             node.time += 1_000_000
             node.runTurn()
         }
-        #expect(
-            node.replica.journal.hasPendingInstall
-                && node.replica.journal.readableSnapshot.map { $0.id.lastIndex < index } == true)
+        XCTAssertTrue(node.replica.journal.hasPendingInstall)
+        XCTAssertEqual(node.replica.journal.readableSnapshot.map { $0.id.lastIndex < index }, true)
         let start = node.time
         let reference = try node.beginDownload(atLeast: index)
-        #expect(reference.index >= index && node.time - start < 5_000_000_000)
+        XCTAssertGreaterThanOrEqual(reference.index, index)
+        XCTAssertLessThan(node.time - start, 5_000_000_000)
     }
 
-    @Test func olderSnapshotIsNotOffered() throws {
+    func testOlderSnapshotIsNotOffered() throws {
         var node = try node()
         let first = try node.beginDownload(atLeast: node.replica.appliedIndex)
         _ = try node.downloadAll(first)
         try grant(&node, 1_000)
         let index = node.replica.appliedIndex
-        #expect(try refusal(node.request(.begin(atLeast: index))) == .inProgress)
+        XCTAssertEqual(try refusal(node.request(.begin(atLeast: index))), .inProgress)
         let second = try node.beginDownload(atLeast: index)
-        #expect(second.index >= index && second.index > first.index)
+        XCTAssertGreaterThanOrEqual(second.index, index)
+        XCTAssertGreaterThan(second.index, first.index)
         // Once the second is installed, the first is gone.
         try grant(&node, 1_001)
         node.runTurn()
-        #expect(try refusal(node.request(.chunk(first, offset: 0, count: 10))) == .backupInterrupted)
+        XCTAssertEqual(try refusal(node.request(.chunk(first, offset: 0, count: 10))), .backupInterrupted)
     }
 
-    @Test func laggingNodeRefusesADownload() throws {
+    func testLaggingNodeRefusesADownload() throws {
         var node = try node(3)
         let index = LogIndex(node.replica.appliedIndex.rawValue + 1_000)
-        #expect(try refusal(node.request(.begin(atLeast: index))) == .notReady)
-        #expect(node.replica.journal.snapshot == nil)
+        XCTAssertEqual(try refusal(node.request(.begin(atLeast: index))), .notReady)
+        XCTAssertNil(node.replica.journal.snapshot)
     }
 
-    @Test func malformedSnapshotRequestIsRefused() throws {
+    func testMalformedSnapshotRequestIsRefused() throws {
         var node = try node(3)
-        #expect(try refusal(node.request(.snapshot, [])) == .malformed)
-        #expect(try refusal(node.request(.snapshot, [9, 0, 0])) == .notSupported)
+        XCTAssertEqual(try refusal(node.request(.snapshot, [])), .malformed)
+        XCTAssertEqual(try refusal(node.request(.snapshot, [9, 0, 0])), .notSupported)
     }
 
-    @Test func nextSnapshotWaitsForActiveDownloads() throws {
+    func testNextSnapshotWaitsForActiveDownloads() throws {
         var node = try SingleNode {
             $0.snapshots = SnapshotPolicy(logBytes: 4_096, age: .seconds(60), minLogBytes: 1_024)
             $0.segmentBytes = 4_096
@@ -140,17 +145,17 @@ struct SnapshotDownloadTests {
         _ = try node.downloadChunk(of: reference, from: 0)
         // More log than makes a snapshot due otherwise, but less than four times as much.
         for number in 100...150 as ClosedRange<UInt64> { try grant(&node, number) }
-        #expect(node.replica.journal.snapshot.map { $0.id.lastIndex } == reference.index)
+        XCTAssertEqual(node.replica.journal.snapshot.map { $0.id.lastIndex }, reference.index)
         // The client disappears.
         for _ in 0..<20 {
             node.time += 1_000_000_000
             node.runTurn()
         }
-        #expect(node.replica.journal.snapshot.map { $0.id.lastIndex > reference.index } == true)
-        #expect(try refusal(node.request(.chunk(reference, offset: 700, count: 700))) == .backupInterrupted)
+        XCTAssertEqual(node.replica.journal.snapshot.map { $0.id.lastIndex > reference.index }, true)
+        XCTAssertEqual(try refusal(node.request(.chunk(reference, offset: 700, count: 700))), .backupInterrupted)
     }
 
-    @Test func concurrentDownloadsAreLimited() throws {
+    func testConcurrentDownloadsAreLimited() throws {
         var node = try node()
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         for slot in 1...2 {
@@ -158,39 +163,41 @@ struct SnapshotDownloadTests {
             node.connectClient()
             let response = try node.request(.begin(atLeast: reference.index))
             if slot == 1 {
-                #expect(response?.header.kind == .snapshot)
+                XCTAssertEqual(response?.header.kind, .snapshot)
             } else {
-                #expect(try refusal(response) == .overloaded)
-                #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 1))) == .overloaded)
+                XCTAssertEqual(try refusal(response), .overloaded)
+                XCTAssertEqual(try refusal(node.request(.chunk(reference, offset: 0, count: 1))), .overloaded)
             }
         }
         // One of the two clients disconnects.
         node.replica.closed(ConnectionID(slot: 0, generation: 1), now: node.now)
-        #expect(try node.request(.begin(atLeast: reference.index))?.header.kind == .snapshot)
+        XCTAssertEqual(try node.request(.begin(atLeast: reference.index))?.header.kind, .snapshot)
     }
 
-    @Test func downloadsAreThrottled() throws {
+    func testDownloadsAreThrottled() throws {
         var node = try node(bytesPerSecond: 10_000)
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         let start = node.time
         let saved = try node.downloadAll(reference)
         let least = UInt64(saved.count - 700) * 100_000
-        #expect(node.time - start >= least && node.time - start < least * 2 + 1_000_000_000)
+        XCTAssertGreaterThanOrEqual(node.time - start, least)
+        XCTAssertLessThan(node.time - start, least * 2 + 1_000_000_000)
     }
 
     /// Only the file is damaged, not the state in memory.
-    @Test func failedReadCausesANewSnapshot() throws {
+    func testFailedReadCausesANewSnapshot() throws {
         var node = try node()
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         node.disk.faults.failingReads = 1
-        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .backupInterrupted)
+        XCTAssertEqual(try refusal(node.request(.chunk(reference, offset: 0, count: 700))), .backupInterrupted)
         let next = try node.beginDownload(atLeast: reference.index)
-        #expect(next != reference && node.stopReason == nil)
-        #expect(try node.downloadAll(next).count == next.byteCount)
+        XCTAssertNotEqual(next, reference)
+        XCTAssertNil(node.stopReason)
+        XCTAssertEqual(try node.downloadAll(next).count, next.byteCount)
     }
 
     /// The next snapshot needs another entry, so the leader appends one.
-    @Test func unreadableSnapshotIsReplacedOnAnIdleNode() throws {
+    func testUnreadableSnapshotIsReplacedOnAnIdleNode() throws {
         var node = try SingleNode()
         try grant(&node, 1)
         let index = node.replica.appliedIndex
@@ -198,26 +205,28 @@ struct SnapshotDownloadTests {
         let renewal = Command.renew([Renewal(claimID: ClaimID(1 << 40), name: "jobs/none")])
         node.receiveFromClient(node.frame(renewal, correlation: 5))
         node.runTurn()
-        #expect(try node.takeResponses().count == 1)
+        XCTAssertEqual(try node.takeResponses().count, 1)
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         let marked = node.replica.appliedIndex
         node.disk.faults.failingReads = 1
-        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .backupInterrupted)
+        XCTAssertEqual(try refusal(node.request(.chunk(reference, offset: 0, count: 700))), .backupInterrupted)
         let start = node.time
         let next = try node.beginDownload(atLeast: marked)
-        #expect(next != reference && node.time - start < 5_000_000_000)
-        #expect(try node.downloadAll(next).count == next.byteCount)
+        XCTAssertNotEqual(next, reference)
+        XCTAssertLessThan(node.time - start, 5_000_000_000)
+        XCTAssertEqual(try node.downloadAll(next).count, next.byteCount)
     }
 
     /// A client that disappears must not delay others.
-    @Test func closedConnectionCancelsItsDownload() throws {
+    func testClosedConnectionCancelsItsDownload() throws {
         var node = try node(bytesPerSecond: 1)
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         _ = try node.downloadChunk(of: reference, from: 0)
-        #expect(try node.request(.chunk(reference, offset: 700, count: 700)) == nil)
-        #expect(node.replica.pendingDownloadCount == 1)
+        XCTAssertNil(try node.request(.chunk(reference, offset: 700, count: 700)))
+        XCTAssertEqual(node.replica.pendingDownloadCount, 1)
         node.replica.closed(node.client, now: node.now)
         node.runTurn()
-        #expect(node.replica.pendingDownloadCount == 0 && node.replica.violations() == [])
+        XCTAssertEqual(node.replica.pendingDownloadCount, 0)
+        XCTAssertEqual(node.replica.violations(), [])
     }
 }

@@ -6,9 +6,9 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
-struct ReplicaSnapshotTests {
+final class ReplicaSnapshotTests: XCTestCase {
     private func useSmallFiles(_ configuration: inout ReplicaConfiguration) {
         configuration.segmentBytes = 4_096
         configuration.retainedTailBytes = 0
@@ -22,8 +22,8 @@ struct ReplicaSnapshotTests {
         var node = try SingleNode(on: disk, useSmallFiles)
         for number in 1...leases {
             node.time += 5_000_000
-            let response = try #require(try node.acquire("jobs/\(number)", ttl: .seconds(600), sequence: number))
-            #expect(response.header.kind == .outcome)
+            let response = try XCTUnwrap(try node.acquire("jobs/\(number)", ttl: .seconds(600), sequence: number))
+            XCTAssertEqual(response.header.kind, .outcome)
         }
         for _ in 0..<50 {
             node.time += 20_000_000
@@ -32,16 +32,17 @@ struct ReplicaSnapshotTests {
         return node
     }
 
-    @Test func snapshotsCompactTheLog() throws {
+    func testSnapshotsCompactTheLog() throws {
         let node = try nodeWithLeases(500)
-        #expect(node.stopReason == nil && node.replica.violations() == [])
-        #expect(node.replica.raft.log.compactedPosition.index > LogIndex(300))
-        #expect(node.replica.journal.firstIndex == node.replica.raft.log.compactedPosition.index.next)
-        #expect(node.disk.fileNames.filter { $0.hasSuffix(".snap") }.count == 1)
-        #expect(node.replica.journal.usedBytes < 160 << 10)
+        XCTAssertNil(node.stopReason)
+        XCTAssertEqual(node.replica.violations(), [])
+        XCTAssertGreaterThan(node.replica.raft.log.compactedPosition.index, LogIndex(300))
+        XCTAssertEqual(node.replica.journal.firstIndex, node.replica.raft.log.compactedPosition.index.next)
+        XCTAssertEqual(node.disk.fileNames.filter { $0.hasSuffix(".snap") }.count, 1)
+        XCTAssertLessThan(node.replica.journal.usedBytes, 160 << 10)
     }
 
-    @Test func restartFromASnapshotRestoresTheState() throws {
+    func testRestartFromASnapshotRestoresTheState() throws {
         let node = try nodeWithLeases(300)
         let before = node.replica
         var disk = node.disk
@@ -49,33 +50,37 @@ struct ReplicaSnapshotTests {
         var configuration = before.configuration
         configuration.processID = 2
         let after = try Replica.open(configuration, disk: &disk, seed: 3, now: node.now)
-        #expect(after.raft.log.compactedPosition.index > .zero && after.appliedIndex == after.raft.commitIndex)
-        #expect(after.raft.lastIndex == before.raft.lastIndex && after.raft.membership == before.raft.membership)
-        #expect(after.machine.claimCount == 300 && after.violations() == [])
+        XCTAssertGreaterThan(after.raft.log.compactedPosition.index, .zero)
+        XCTAssertEqual(after.appliedIndex, after.raft.commitIndex)
+        XCTAssertEqual(after.raft.lastIndex, before.raft.lastIndex)
+        XCTAssertEqual(after.raft.membership, before.raft.membership)
+        XCTAssertEqual(after.machine.claimCount, 300)
+        XCTAssertEqual(after.violations(), [])
         // New tokens are higher than all earlier ones.
         var next = try SingleNode(on: disk, useSmallFiles)
-        let response = try #require(try next.acquire("jobs/again", sequence: 1_000))
+        let response = try XCTUnwrap(try next.acquire("jobs/again", sequence: 1_000))
         guard case .acquired(_, .holding(let token, _)) = try response.outcome().0 else {
-            Issue.record("not granted")
+            XCTFail("not granted")
             return
         }
-        #expect(token.rawValue > before.raft.lastIndex.rawValue)
+        XCTAssertGreaterThan(token.rawValue, before.raft.lastIndex.rawValue)
     }
 
     /// Each turn writes a limited part of the snapshot.
-    @Test func requestsAreServedDuringASnapshot() throws {
+    func testRequestsAreServedDuringASnapshot() throws {
         var node = try SingleNode { useSmallFiles(&$0) }
         var maxBytesPerTurn = 0
         for number in 1...300 as ClosedRange<UInt64> {
             let before = node.replica.journal.snapshotBytes.byteCount
-            #expect(try node.acquire("jobs/\(number)", ttl: .seconds(600), sequence: number) != nil)
+            XCTAssertNotNil(try node.acquire("jobs/\(number)", ttl: .seconds(600), sequence: number))
             maxBytesPerTurn = max(maxBytesPerTurn, node.replica.journal.snapshotBytes.byteCount - before)
             node.time += 5_000_000
         }
-        #expect(node.replica.journal.snapshot != nil && maxBytesPerTurn <= 4_096 + 64 << 10)
+        XCTAssertNotNil(node.replica.journal.snapshot)
+        XCTAssertLessThanOrEqual(maxBytesPerTurn, 4_096 + 64 << 10)
     }
 
-    @Test func failedSnapshotIsRetried() throws {
+    func testFailedSnapshotIsRetried() throws {
         var node = try SingleNode { useSmallFiles(&$0) }
         node.disk.faults.capacityBytes = node.disk.fileNames.count * 64 << 10
         for number in 1...200 as ClosedRange<UInt64> {
@@ -87,12 +92,13 @@ struct ReplicaSnapshotTests {
             node.time += 1_000_000_000
             node.runTurn()
         }
-        #expect(node.stopReason == nil && node.replica.violations() == [])
-        #expect(try node.acquire("jobs/later", ttl: .seconds(600), sequence: 1_000) != nil)
+        XCTAssertNil(node.stopReason)
+        XCTAssertEqual(node.replica.violations(), [])
+        XCTAssertNotNil(try node.acquire("jobs/later", ttl: .seconds(600), sequence: 1_000))
         for _ in 0..<20 {
             node.time += 1_000_000_000
             node.runTurn()
         }
-        #expect(node.replica.journal.snapshot != nil)
+        XCTAssertNotNil(node.replica.journal.snapshot)
     }
 }

@@ -1,10 +1,10 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// How a node measures the age of its state.
-struct StalenessTrackerTests {
+final class StalenessTrackerTests: XCTestCase {
     /// A follower over time. All times are in seconds.
     private struct Follower {
         var tracker = StalenessTracker(startedAt: MonotonicTime(0))
@@ -28,30 +28,31 @@ struct StalenessTrackerTests {
         }
     }
 
-    @Test func currentFollowerIsNotStale() {
+    func testCurrentFollowerIsNotStale() {
         var follower = Follower()
         follower.follow(0..<60, leader: { $0 * 100 }, own: { $0 * 100 })
-        #expect(follower.age(at: 60) <= .milliseconds(250))
+        XCTAssertLessThanOrEqual(follower.age(at: 60), .milliseconds(250))
     }
 
-    @Test func laggingFollowerReportsItsLag() {
+    func testLaggingFollowerReportsItsLag() {
         var follower = Follower()
         follower.follow(0..<60, leader: { $0 * 100 }, own: { $0 < 10 ? 0 : ($0 - 10) * 100 })
-        #expect(follower.age(at: 60) >= .seconds(10) && follower.age(at: 60) <= .seconds(21))
+        XCTAssertGreaterThanOrEqual(follower.age(at: 60), .seconds(10))
+        XCTAssertLessThanOrEqual(follower.age(at: 60), .seconds(21))
     }
 
-    @Test func reconnectedFollowerIsStaleUntilItCatchesUp() {
+    func testReconnectedFollowerIsStaleUntilItCatchesUp() {
         var follower = Follower()
         follower.follow(0..<10, leader: { $0 * 100 }, own: { $0 * 100 })
         // Disconnected for a minute. Then it receives a snapshot for ten seconds.
-        #expect(follower.age(at: 70) >= .seconds(60))
+        XCTAssertGreaterThanOrEqual(follower.age(at: 70), .seconds(60))
         follower.follow(70..<80, leader: { $0 * 100 }, own: { _ in 900 })
-        #expect(follower.age(at: 80) >= .seconds(70), "its state is from before the disconnect")
+        XCTAssertGreaterThanOrEqual(follower.age(at: 80), .seconds(70), "its state is from before the disconnect")
         follower.follow(80..<82, leader: { $0 * 100 }, own: { $0 * 100 })
-        #expect(follower.age(at: 82) <= .milliseconds(250))
+        XCTAssertLessThanOrEqual(follower.age(at: 82), .milliseconds(250))
     }
 
-    @Test func restartedNodeIsAsStaleAsItsLastEntry() {
+    func testRestartedNodeIsAsStaleAsItsLastEntry() {
         let (written, hour) = (WallTime(1_700_000_000_000_000_000), Nanoseconds.seconds(3_600))
         func time(_ milliseconds: UInt64) -> MonotonicTime { MonotonicTime(milliseconds * 1_000_000) }
         func age(_ tracker: StalenessTracker, _ applied: UInt64, at milliseconds: UInt64, wall: WallTime)
@@ -63,13 +64,13 @@ struct StalenessTrackerTests {
         }
         // The host has just started, too.
         var tracker = StalenessTracker(startedAt: time(5))
-        #expect(age(tracker, 7, at: 6, wall: written + hour) == hour)
-        #expect(age(tracker, 7, at: 6, wall: written - hour) == .milliseconds(1), "the wall clock was set back")
+        XCTAssertEqual(age(tracker, 7, at: 6, wall: written + hour), hour)
+        XCTAssertEqual(age(tracker, 7, at: 6, wall: written - hour), .milliseconds(1), "the wall clock was set back")
         tracker.recordLeaderContact(at: time(6))
         tracker.recordProgress(leaderApplied: LogIndex(9), ownApplied: LogIndex(7), at: time(6))
-        #expect(age(tracker, 7, at: 8, wall: written + hour) == hour, "the leader has applied more")
-        #expect(age(tracker, 9, at: 8, wall: written + hour) == .milliseconds(2))
+        XCTAssertEqual(age(tracker, 7, at: 8, wall: written + hour), hour, "the leader has applied more")
+        XCTAssertEqual(age(tracker, 9, at: 8, wall: written + hour), .milliseconds(2))
         tracker.recordProgress(leaderApplied: LogIndex(9), ownApplied: LogIndex(9), at: time(8))
-        #expect(age(tracker, 9, at: 9, wall: written + hour) == .milliseconds(3))
+        XCTAssertEqual(age(tracker, 9, at: 9, wall: written + hour), .milliseconds(3))
     }
 }

@@ -1,10 +1,10 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdReplica
-import Testing
+import XCTest
 
-struct StopTests {
-    @Test func stopWaitsForTheJournal() throws {
+final class StopTests: XCTestCase {
+    func testStopWaitsForTheJournal() throws {
         var node = try SingleNode()
         _ = try node.acquire("jobs/a", sequence: 1)
         node.replica.stop(now: node.now)
@@ -12,10 +12,10 @@ struct StopTests {
             node.time += 10_000_000
             node.runTurn()
         }
-        #expect(node.stopReason == .requested)
+        XCTAssertEqual(node.stopReason, .requested)
     }
 
-    @Test func stopDoesNotWaitForAStalledDisk() throws {
+    func testStopDoesNotWaitForAStalledDisk() throws {
         var node = try SingleNode()
         _ = try node.acquire("jobs/a", sequence: 1)
         node.isDiskWorking = false
@@ -28,8 +28,8 @@ struct StopTests {
             node.runTurn()
             turns += 1
         }
-        #expect(node.stopReason == .requested)
-        #expect(node.time - requestedAt < 5_000_000_000)
-        #expect(turns < 100)
+        XCTAssertEqual(node.stopReason, .requested)
+        XCTAssertLessThan(node.time - requestedAt, 5_000_000_000)
+        XCTAssertLessThan(turns, 100)
     }
 }

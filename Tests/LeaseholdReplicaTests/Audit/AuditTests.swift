@@ -4,12 +4,12 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// What a node writes to its audit log.
-struct AuditTests {
+final class AuditTests: XCTestCase {
     private let connections = (
         admin: ConnectionID(slot: 3, generation: 1), worker: ConnectionID(slot: 4, generation: 1)
     )
@@ -23,7 +23,7 @@ struct AuditTests {
         }
         for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
             node.client = connection
-            node.connectClient(as: try #require(Identity(name)))
+            node.connectClient(as: try XCTUnwrap(Identity(name)))
         }
         return node
     }
@@ -72,7 +72,7 @@ struct AuditTests {
         return claim.rawValue
     }
 
-    @Test func linesNameTheLeaseAndWhoseItIs() throws {
+    func testLinesNameTheLeaseAndWhoseItIs() throws {
         var node = try node()
         node.allowAllClients()
         _ = takeLines(&node)
@@ -89,8 +89,9 @@ struct AuditTests {
             #"{"identity":"client/worker","action":"\#(action)","name":"jobs/\"a\"","claim":"c\#(claim)","#
                 + #""token":"\#(token ?? claim)","holder":"host:1"\#(rest)}"#
         }
-        #expect(
-            takeLines(&node) == [
+        XCTAssertEqual(
+            takeLines(&node),
+            [
                 line("grant", first),
                 line("revoke", first, #","by":"admin/ana","note":"Ana: it is stuck","outcome":"ended""#),
                 line("grant", second, token: applied.rawValue),
@@ -99,13 +100,13 @@ struct AuditTests {
             ])
     }
 
-    @Test func linesSayWhatHasChangedAndWhoDidIt() throws {
+    func testLinesSayWhatHasChangedAndWhoDidIt() throws {
         var node = try node()
-        #expect(
-            takeLines(&node)
-                == [
-                    #"{"action":"add_node","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#
-                ])
+        XCTAssertEqual(
+            takeLines(&node),
+            [
+                #"{"action":"add_node","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#
+            ])
         try send(&node, as: "admin/ana", 1) { Command($0, .settings([SettingChange(.ttlMinimum, 2_000_000_000)])) }
         let rules = ["a", "b"].map { RightsRule(identity: "client/\($0)", right: .hold, prefix: "jobs/") }
         for (sequence, list) in [[rules[0]], [rules[1]]].enumerated() {
@@ -120,10 +121,11 @@ struct AuditTests {
         node.addLearner()
         var body: [UInt8] = []
         MembershipChangeRequest(remove: [SingleNode.second.id]).encode(into: &body)
-        #expect(try node.request(.changeMembers, body)?.header.kind == .members)
+        XCTAssertEqual(try node.request(.changeMembers, body)?.header.kind, .members)
         let start = #"{"identity":"admin/ana","action":"#
-        #expect(
-            takeLines(&node) == [
+        XCTAssertEqual(
+            takeLines(&node),
+            [
                 start + #""set","subject":"ttl-minimum","outcome":"2s"}"#,
                 start + #""add_rule","subject":"client/a","name":"jobs/","note":"hold"}"#,
                 start + #""remove_rule","subject":"client/a","name":"jobs/","note":"hold"}"#,
@@ -134,26 +136,27 @@ struct AuditTests {
             ])
     }
 
-    @Test func refusalsOfACallerShareALine() throws {
+    func testRefusalsOfACallerShareALine() throws {
         var node = try node()
         _ = takeLines(&node)
         for sequence in 1...5 as ClosedRange<UInt64> {
             let outcome = try send(&node, as: "client/worker", sequence) { Command($0, .forgetJob(name: "a")) }
-            #expect(outcome == nil)
+            XCTAssertNil(outcome)
         }
         node.replica.auditRefusedConnection(from: "10.0.0.9", reason: "unknown \u{1}")
         node.time += 1_000_000_000
         node.runTurn()
         let denied = #"{"identity":"client/worker","action":"denied","name":"a","note":"manage","count":"#
-        #expect(
-            takeLines(&node) == [
+        XCTAssertEqual(
+            takeLines(&node),
+            [
                 denied + "1}", denied + "4}",
                 #"{"address":"10.0.0.9","action":"connect","note":"unknown \u0001","count":1}"#,
             ])
     }
 
     /// Wherever the file ends when the node stops, the next start continues it exactly.
-    @Test func restartNeitherLosesNorRepeatsLines() throws {
+    func testRestartNeitherLosesNorRepeatsLines() throws {
         var node = try node()
         try allowWorker(&node)
         for number in 1...3 as ClosedRange<UInt64> {
@@ -165,14 +168,14 @@ struct AuditTests {
             }
         }
         let all = lines(node)
-        #expect(all.count == 11)
+        XCTAssertEqual(all.count, 11)
         for count in 0...all.count {
             let file = all.prefix(count).map { $0 + "\n" }.joined() + (count % 2 == 0 ? "" : #"{"index":"#)
-            let position = try #require(AuditPosition(endOfFile: Array(file.utf8), isWholeFile: true))
+            let position = try XCTUnwrap(AuditPosition(endOfFile: Array(file.utf8), isWholeFile: true))
             var disk = node.disk
             disk.endProcess()
             let after = try self.node(after: position, on: disk)
-            #expect(Array((all.prefix(count) + lines(after)).prefix(all.count)) == all, "\(count) lines")
+            XCTAssertEqual(Array((all.prefix(count) + lines(after)).prefix(all.count)), all, "\(count) lines")
         }
     }
 }

@@ -4,13 +4,14 @@ import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct BackupFileTests {
-    private let backup: Backup
-    private let bytes: [UInt8]
+final class BackupFileTests: XCTestCase {
+    private var backup: Backup!
+    private var bytes: [UInt8] = []
 
-    init() throws {
+    override func setUpWithError() throws {
         backup = try ScriptedDirectory.threeLeases().readStoppedNode().backup
         bytes = backup.file().bytes
     }
@@ -38,40 +39,46 @@ struct BackupFileTests {
         } catch { return error }
     }
 
-    @Test(arguments: [1, 7, 61, 4096, 1 << 20]) func backupIsReadInPiecesOfAnySize(piece: Int) throws {
-        let read = try Backup(file: bytes, piece: piece)
-        #expect(read.header == backup.header && read.membership == backup.membership)
-        #expect(read.machine.digest == backup.machine.digest && read.machine.leaseCount == 3)
-        #expect(read.machine.violations().isEmpty)
-        #expect(read.file().bytes == bytes)
+    func testBackupIsReadInPiecesOfAnySize() {
+        forEachCase([1, 7, 61, 4096, 1 << 20]) { piece in
+            let read = try Backup(file: bytes, piece: piece)
+            XCTAssertEqual(read.header, backup.header)
+            XCTAssertEqual(read.membership, backup.membership)
+            XCTAssertEqual(read.machine.digest, backup.machine.digest)
+            XCTAssertEqual(read.machine.leaseCount, 3)
+            assertEmpty(read.machine.violations())
+            XCTAssertEqual(read.file().bytes, bytes)
+        }
     }
 
-    @Test func trailingBytesAreIgnored() throws {
-        #expect(try Backup(file: bytes + [1, 2, 3], piece: 100).machine.digest == backup.machine.digest)
+    func testTrailingBytesAreIgnored() throws {
+        XCTAssertEqual(try Backup(file: bytes + [1, 2, 3], piece: 100).machine.digest, backup.machine.digest)
     }
 
-    @Test func trap41_everyFlippedByteOfABackupIsDetected() {
+    func testTrap41_everyFlippedByteOfABackupIsDetected() {
         for position in bytes.indices {
             var damaged = bytes
             damaged[position] ^= 1 << UInt8(position % 8)
             guard case .snapshotCorrupt("leases.backup", let offset, let reason)? = error(damaged) else {
-                Issue.record("a flipped bit of byte \(position) was not detected")
+                XCTFail("a flipped bit of byte \(position) was not detected")
                 continue
             }
             // The error names the beginning of the damaged part, or a later position that revealed the damage.
-            #expect((0...bytes.count).contains(offset) && offset <= position && !reason.isEmpty)
+            assertContains((0...bytes.count), offset)
+            XCTAssertLessThanOrEqual(offset, position)
+            XCTAssertFalse(reason.isEmpty)
         }
     }
 
-    @Test func truncatedFileIsReportedWithItsEnd() {
+    func testTruncatedFileIsReportedWithItsEnd() {
         for count in stride(from: 0, to: bytes.count, by: 7) {
-            #expect(
-                error(Array(bytes.prefix(count)))
-                    == .snapshotCorrupt(file: "leases.backup", offset: count, reason: "the file ends early"))
+            XCTAssertEqual(
+                error(Array(bytes.prefix(count))),
+                .snapshotCorrupt(file: "leases.backup", offset: count, reason: "the file ends early"))
         }
     }
 
-    @Test func newerFormatIsNotReportedAsDamage() throws {
+    func testNewerFormatIsNotReportedAsDamage() throws {
         var newerFile = bytes
         newerFile[8] = 3
         let length = Int(newerFile[9]) * 8
@@ -82,24 +89,25 @@ struct BackupFileTests {
         var header = backup.header
         header.membership[0] = 77
         for newer in [newerFile, file(backup.header, content), file(header, self.content(of: backup.machine))] {
-            let found = try #require(error(newer))
-            #expect(found.code == "not_supported")
-            #expect(found.description.contains("leases.backup was written by another version, at offset "))
-            #expect(found.description.contains("use a later version of it"))
+            let found = try XCTUnwrap(error(newer))
+            XCTAssertEqual(found.code, "not_supported")
+            assertContains(found.description, "leases.backup was written by another version, at offset ")
+            assertContains(found.description, "use a later version of it")
         }
     }
 
-    @Test func unreleasedFormatIsRefused() throws {
+    func testUnreleasedFormatIsRefused() throws {
         var older = bytes
         older[8] = 1
         older.overwrite(uint32: CRC32C.checksum(Array(older[8..<Int(older[9]) * 8])), at: 4)
-        let found = try #require(error(older))
-        #expect(found.code == "not_supported" && found.description.contains("written before the first release"))
+        let found = try XCTUnwrap(error(older))
+        XCTAssertEqual(found.code, "not_supported")
+        assertContains(found.description, "written before the first release")
     }
 
-    @Test func trap39_headerOfAnotherStateIsDamage() {
+    func testTrap39_headerOfAnotherStateIsDamage() {
         let content = content(of: backup.machine)
-        #expect(error(file(backup.header, content)) == nil)
+        XCTAssertNil(error(file(backup.header, content)))
         for number in 0..<4 {
             var header = backup.header
             switch number {
@@ -108,14 +116,14 @@ struct BackupFileTests {
             case 2: header.wallTime = header.wallTime + .seconds(1)
             default: header.cluster = ClusterID(high: 1, low: 1)
             }
-            #expect(error(file(header, content))?.code == "corrupt")
+            XCTAssertEqual(error(file(header, content))?.code, "corrupt")
         }
         var header = backup.header
         header.membership.removeLast()
-        #expect(error(file(header, content))?.code == "corrupt")
+        XCTAssertEqual(error(file(header, content))?.code, "corrupt")
     }
 
-    @Test func damageIsReportedWithItsFileOffset() throws {
+    func testDamageIsReportedWithItsFileOffset() throws {
         // More than three chunks of the file. The content's own chunks have other boundaries.
         var machine = StateMachine()
         var output = ApplyOutput()
@@ -133,7 +141,8 @@ struct BackupFileTests {
         (header.lastIndex, header.membershipIndex) = (machine.appliedIndex, LogIndex(1))
         (header.logTime, header.wallTime) = (machine.logTime, machine.wallTime)
         let whole = content(of: machine)
-        #expect(whole.count > 3 * 65_536 && error(file(header, whole)) == nil)
+        XCTAssertGreaterThan(whole.count, 3 * 65_536)
+        XCTAssertNil(error(file(header, whole)))
         // Damages the beginning of each of the content's chunks. The error must name its offset in the file.
         var starts: [Int] = []
         var start = 0
@@ -141,17 +150,19 @@ struct BackupFileTests {
             starts.append(start)
             start += 20 + Int(whole[start + 12]) + Int(whole[start + 13]) << 8 + Int(whole[start + 14]) << 16
         }
-        #expect(starts.count > 5)
+        XCTAssertGreaterThan(starts.count, 5)
         for start in starts {
             var damaged = whole
             damaged[start + 25] ^= 4
             let bytes = file(header, damaged)
             guard case .snapshotCorrupt(_, let offset, _)? = error(bytes) else {
-                Issue.record("damage at \(start) was not detected")
+                XCTFail("damage at \(start) was not detected")
                 continue
             }
-            #expect(bytes[offset] == damaged[start] && bytes[offset + 1] == damaged[start + 1])
-            #expect(offset > start && offset < start + 1024)
+            XCTAssertEqual(bytes[offset], damaged[start])
+            XCTAssertEqual(bytes[offset + 1], damaged[start + 1])
+            XCTAssertGreaterThan(offset, start)
+            XCTAssertLessThan(offset, start + 1024)
         }
     }
 }

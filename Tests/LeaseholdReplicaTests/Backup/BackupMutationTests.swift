@@ -4,10 +4,11 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
-import Testing
+import TestSupport
+import XCTest
 
 /// Damaged backups and directories never trap, even if their checksums are valid.
-struct BackupMutationTests {
+final class BackupMutationTests: XCTestCase {
     #if DEBUG
     private static let rounds = 400
     #else
@@ -28,7 +29,7 @@ struct BackupMutationTests {
         }
     }
 
-    @Test func mutatedStatesDoNotTrap() throws {
+    func testMutatedStatesDoNotTrap() throws {
         let backup = try ScriptedDirectory.threeLeases().readStoppedNode().backup
         var frozen = backup.machine
         var content: [UInt8] = []
@@ -46,7 +47,7 @@ struct BackupMutationTests {
             _ = writer.finish()
             do throws(JournalError) {
                 let read = try Backup(file: writer.output, piece: random.integer(in: 1...2_000))
-                #expect(read.machine.violations().isEmpty)
+                assertEmpty(read.machine.violations())
                 // A state that loads can be restored and written again.
                 var plan = try? Restoration(
                     read, as: RestorationTests.node, at: RestorationTests.clock(60), quarantine: .seconds(86_400),
@@ -56,7 +57,8 @@ struct BackupMutationTests {
                 accepted += 1
             } catch { rejected += 1 }
         }
-        #expect(rejected > 0 && accepted > 0)
+        XCTAssertGreaterThan(rejected, 0)
+        XCTAssertGreaterThan(accepted, 0)
     }
 
     /// Repairs most checksums of the state's chunks, as long as their headers are readable.
@@ -72,7 +74,7 @@ struct BackupMutationTests {
         }
     }
 
-    @Test func mutatedDirectoriesDoNotTrap() throws {
+    func testMutatedDirectoriesDoNotTrap() throws {
         let (_, disk) = try RestorationTests.restored(try ScriptedDirectory.threeLeases().readStoppedNode().backup)
         var script = try ScriptedDirectory.threeLeases()
         for number in 0..<30 { script.acquire("more/\(number)") }
@@ -91,10 +93,11 @@ struct BackupMutationTests {
             do throws(BackupError) {
                 let found = try StoppedNode(
                     recoveredFrom: &damaged, seed: 1, includesUncommitted: random.chance(1, in: 2))
-                #expect(found.backup.machine.leaseCount <= 33)
+                XCTAssertLessThanOrEqual(found.backup.machine.leaseCount, 33)
                 accepted += 1
             } catch { rejected += 1 }
         }
-        #expect(rejected > 0 && accepted > 0)
+        XCTAssertGreaterThan(rejected, 0)
+        XCTAssertGreaterThan(accepted, 0)
     }
 }

@@ -5,9 +5,10 @@ import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct RestorationTests {
+final class RestorationTests: XCTestCase {
     static let node = ListedNode(id: NodeID(1), peerAddress: "10.0.0.9:7501", clientAddress: "10.0.0.9:7401")
     static let declaration = Declaration(
         alone: DeclaredNode(peerAddress: node.peerAddress, clientAddress: node.clientAddress))
@@ -26,36 +27,43 @@ struct RestorationTests {
 
     private func backup() throws -> Backup { try ScriptedDirectory.threeLeases().readStoppedNode().backup }
 
-    @Test func restoredDirectoryHasOneMember() throws {
+    func testRestoredDirectoryHasOneMember() throws {
         let backup = try backup()
         var (plan, disk) = try Self.restored(backup)
         // The whole directory is durable.
         disk.losePower()
         let node = try StoppedNode(recoveredFrom: &disk, seed: 2)
-        #expect(node.owner == plan.identity && node.owner.node == NodeID(1) && node.uncommittedCount == 0)
-        #expect(node.backup.header == plan.header && node.backup.header.lastIndex.next == plan.firstIndex)
-        #expect(node.backup.membership.members.map(\.id) == [NodeID(1)])
-        #expect(node.backup.membership.members[0].incarnation == plan.identity.incarnation)
-        #expect(node.backup.membership.members[0].peerAddress == "10.0.0.9:7501")
-        #expect(node.backup.header.cluster != backup.header.cluster && node.backup.header.cluster != .uninitialized)
-        #expect(node.backup.header.lastTerm == backup.header.lastTerm)
-        #expect(node.backup.machine.leaseCount == 3 && node.backup.machine.violations().isEmpty)
-        #expect(node.backup.quarantineRemaining == .seconds(86_400) && plan.quarantine == .seconds(86_400))
+        XCTAssertEqual(node.owner, plan.identity)
+        XCTAssertEqual(node.owner.node, NodeID(1))
+        XCTAssertEqual(node.uncommittedCount, 0)
+        XCTAssertEqual(node.backup.header, plan.header)
+        XCTAssertEqual(node.backup.header.lastIndex.next, plan.firstIndex)
+        XCTAssertEqual(node.backup.membership.members.map(\.id), [NodeID(1)])
+        XCTAssertEqual(node.backup.membership.members[0].incarnation, plan.identity.incarnation)
+        XCTAssertEqual(node.backup.membership.members[0].peerAddress, "10.0.0.9:7501")
+        XCTAssertNotEqual(node.backup.header.cluster, backup.header.cluster)
+        XCTAssertNotEqual(node.backup.header.cluster, .uninitialized)
+        XCTAssertEqual(node.backup.header.lastTerm, backup.header.lastTerm)
+        XCTAssertEqual(node.backup.machine.leaseCount, 3)
+        assertEmpty(node.backup.machine.violations())
+        XCTAssertEqual(node.backup.quarantineRemaining, .seconds(86_400))
+        XCTAssertEqual(plan.quarantine, .seconds(86_400))
     }
 
-    @Test func restoredNodeCanBeBackedUpAgain() throws {
+    func testRestoredNodeCanBeBackedUpAgain() throws {
         let (plan, disk) = try Self.restored(try backup())
         var script = try ScriptedDirectory(
             goingOnWith: disk, node: NodeID(1), after: plan.header.lastIndex, term: plan.header.lastTerm)
         script.milliseconds = 1_000
         script.acquire("refused")
         let saved = try script.readStoppedNode()
-        #expect(saved.backup.header.lastIndex == plan.firstIndex && saved.backup.machine.leaseCount == 3)
-        #expect(saved.backup.header.cluster == plan.header.cluster)
-        #expect(saved.backup.header.membershipIndex == plan.header.lastIndex)
+        XCTAssertEqual(saved.backup.header.lastIndex, plan.firstIndex)
+        XCTAssertEqual(saved.backup.machine.leaseCount, 3)
+        XCTAssertEqual(saved.backup.header.cluster, plan.header.cluster)
+        XCTAssertEqual(saved.backup.header.membershipIndex, plan.header.lastIndex)
     }
 
-    @Test func quarantineBlocksGrantsAfterARestore() throws {
+    func testQuarantineBlocksGrantsAfterARestore() throws {
         let backup = try backup()
         let (plan, _) = try Self.restored(backup)
         var (_, disk) = try Self.restored(backup)
@@ -76,15 +84,15 @@ struct RestorationTests {
                 request: request, lowestUnanswered: request.sequence, newestSeen: machine.logTime)
             return Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(5))))
         }
-        let held = try #require(machine.lease(named: "jobs/a").holders.first)
+        let held = try XCTUnwrap(machine.lease(named: "jobs/a").holders.first)
         _ = try apply(.renew([Renewal(claimID: held.claimID)]), after: .seconds(1))
-        #expect(output.statuses == [.ended(.restored)])
-        #expect(machine.lease(named: "jobs/a").holders.count == 1, "the old claim keeps its slot until it expires")
+        XCTAssertEqual(output.statuses, [.ended(.restored)])
+        XCTAssertEqual(machine.lease(named: "jobs/a").holders.count, 1, "the old claim keeps its slot until it expires")
         guard case .refused(.quarantined(let remaining)) = try apply(acquire("new", 1), after: .seconds(2)) else {
-            Issue.record("granted during the quarantine")
+            XCTFail("granted during the quarantine")
             return
         }
-        #expect(remaining == .seconds(86_398))
+        XCTAssertEqual(remaining, .seconds(86_398))
         machine.applyEmpty(
             at: EntryStamp(index: index, logTime: plan.header.logTime + .seconds(86_399), wallTime: .zero),
             into: &output)
@@ -92,51 +100,53 @@ struct RestorationTests {
         guard
             case .acquired(_, .holding(let token, _)) = try apply(acquire("jobs/a", 2), after: .seconds(86_400))
         else {
-            Issue.record("not granted after the quarantine")
+            XCTFail("not granted after the quarantine")
             return
         }
-        #expect(token.rawValue >= plan.firstIndex.rawValue && token.rawValue > held.token.rawValue + 1 << 40)
+        XCTAssertGreaterThanOrEqual(token.rawValue, plan.firstIndex.rawValue)
+        XCTAssertGreaterThan(token.rawValue, held.token.rawValue + 1 << 40)
     }
 
-    @Test func quarantineCanBeWaived() throws {
+    func testQuarantineCanBeWaived() throws {
         let (plan, _) = try Self.restored(try backup(), quarantine: .zero)
-        #expect(plan.quarantine == .zero)
+        XCTAssertEqual(plan.quarantine, .zero)
     }
 
-    @Test func backupFromTheFutureIsRestoredAboveBothDatesUnlessTheClockIsUnset() throws {
+    func testBackupFromTheFutureIsRestoredAboveBothDatesUnlessTheClockIsUnset() throws {
         let backup = try backup()
         let plan = try Self.restored(backup, at: Self.clock(0) + .seconds(-400 * 86_400)).plan
-        #expect(plan.firstIndex > max(backup.header.lastIndex, LogIndex(ticksAt: backup.header.wallTime)))
-        #expect(throws: RestoreError.self) { try Self.restored(backup, at: WallTime(1)) }
+        XCTAssertGreaterThan(plan.firstIndex, max(backup.header.lastIndex, LogIndex(ticksAt: backup.header.wallTime)))
+        assertThrows(RestoreError.self) { try Self.restored(backup, at: WallTime(1)) }
     }
 
-    @Test func usedDirectoryIsNotOverwritten() throws {
+    func testUsedDirectoryIsNotOverwritten() throws {
         let backup = try backup()
         var (plan, disk) = try Self.restored(backup)
         let before = disk.allFiles
-        #expect(throws: JournalError.alreadyInitialized) { try plan.make(on: &disk) }
-        #expect(disk.allFiles == before)
+        assertThrows(JournalError.alreadyInitialized) { try plan.make(on: &disk) }
+        XCTAssertEqual(disk.allFiles, before)
     }
 
-    @Test func eachRestoreMakesANewCluster() throws {
+    func testEachRestoreMakesANewCluster() throws {
         let backup = try backup()
         let first = try Self.restored(backup, seed: 1).plan
         let second = try Self.restored(backup, at: Self.clock(3601), seed: 2).plan
-        #expect(first.header.cluster != second.header.cluster)
-        #expect(first.identity.incarnation != second.identity.incarnation)
+        XCTAssertNotEqual(first.header.cluster, second.header.cluster)
+        XCTAssertNotEqual(first.identity.incarnation, second.identity.incarnation)
         // Neither is the old cluster, so both refuse its nodes.
-        #expect(![first, second].map(\.header.cluster).contains(backup.header.cluster))
+        assertNotContains([first, second].map(\.header.cluster), backup.header.cluster)
     }
 
-    @Test func trap36_nodeOfTheOldClusterIsRefused() throws {
+    func testTrap36_nodeOfTheOldClusterIsRefused() throws {
         let old = try ScriptedDirectory([1, 2, 3]).disk
         let plan = try Restoration(
             try backup(), as: ListedNode(id: NodeID(2), peerAddress: "a:1", clientAddress: "a:2"), at: Self.clock(60),
             quarantine: .seconds(86_400), seed: 9)
-        #expect(plan.identity.node == NodeID(2) && plan.identity.incarnation != Incarnation(22))
+        XCTAssertEqual(plan.identity.node, NodeID(2))
+        XCTAssertNotEqual(plan.identity.incarnation, Incarnation(22))
         // The directories differ in cluster ID and incarnation.
         var disk = old
-        #expect(throws: JournalError.self) {
+        assertThrows(JournalError.self) {
             var visitor = IgnoringVisitor()
             _ = try Journal.recover(
                 from: &disk, node: NodeID(2), cluster: plan.header.cluster,
@@ -144,7 +154,7 @@ struct RestorationTests {
         }
     }
 
-    @Test func trap45_successiveRestoresShareNoToken() throws {
+    func testTrap45_successiveRestoresShareNoToken() throws {
         // Each cluster issues tokens faster than any disk allows, and is then lost. The next one is restored from the
         // same backup, or from a backup of a restored cluster.
         for generations in 0...2 {
@@ -158,7 +168,9 @@ struct RestorationTests {
                         backup, as: Self.node, at: Self.clock(seconds), quarantine: .zero, seed: seconds)
                     let first = plan.firstIndex.rawValue
                     let last = first + life * 1_000_000
-                    for other in used { #expect(first >= other.upperBound + 1_000, "restored after \(seconds) s") }
+                    for other in used {
+                        XCTAssertGreaterThanOrEqual(first, other.upperBound + 1_000, "restored after \(seconds) s")
+                    }
                     used.append(first..<last)
                     // The backup is made halfway, so it misses the later tokens.
                     if life == 2 {
@@ -195,7 +207,7 @@ struct RestorationTests {
         return try Backup(file: writer.output)
     }
 
-    @Test func interruptedRestoreCanBeRepeated() throws {
+    func testInterruptedRestoreCanBeRepeated() throws {
         let backup = try backup()
         var made = 0
         for call in 1..<200 {
@@ -219,14 +231,14 @@ struct RestorationTests {
             } catch .alreadyInitialized {
                 owner = plan.identity.node
             }
-            #expect(owner == NodeID(1))
-            #expect(try StoppedNode(recoveredFrom: &disk, seed: 1).backup.machine.leaseCount == 3)
+            XCTAssertEqual(owner, NodeID(1))
+            XCTAssertEqual(try StoppedNode(recoveredFrom: &disk, seed: 1).backup.machine.leaseCount, 3)
         }
-        #expect(made > 15)
+        XCTAssertGreaterThan(made, 15)
     }
 
     /// A directory that looked empty would bootstrap a cluster that begins at index 1 and has no quarantine.
-    @Test func trap45_interruptedRestoreCannotBootstrap() throws {
+    func testTrap45_interruptedRestoreCannotBootstrap() throws {
         let backup = try backup()
         var configuration = ReplicaConfiguration(Self.declaration)
         configuration.segmentBytes = ScriptedDirectory.configuration.segmentBytes
@@ -248,8 +260,9 @@ struct RestorationTests {
                     let replica = try Replica.open(configuration, disk: &image, seed: 3, now: now)
                     if isEmpty { continue }
                     opened += 1
-                    try #require(replica.journal.identity.cluster == plan.header.cluster)
-                    try #require(replica.machine.leaseCount == 3 && replica.appliedIndex == plan.header.lastIndex)
+                    try requireEqual(replica.journal.identity.cluster, plan.header.cluster)
+                    try requireEqual(replica.machine.leaseCount, 3)
+                    try requireEqual(replica.appliedIndex, plan.header.lastIndex)
                 } catch JournalError.restoreIncomplete {
                     refused += 1
                     // Another restore removes the incomplete files. It takes long, so it follows only some of the
@@ -260,11 +273,13 @@ struct RestorationTests {
                     try again.make(on: &image, configuration: ScriptedDirectory.configuration)
                     image.losePower()
                     let replica = try Replica.open(configuration, disk: &image, seed: 3, now: now)
-                    try #require(replica.journal.identity.cluster == again.header.cluster)
-                    try #require(!image.fileNames.contains("restoring"))
+                    try requireEqual(replica.journal.identity.cluster, again.header.cluster)
+                    try require(!image.fileNames.contains("restoring"))
                 }
             }
         }
-        #expect(isMade && refused > 20 && opened > 2, "\(refused) refused, \(opened) opened")
+        XCTAssertTrue(isMade, "\(refused) refused, \(opened) opened")
+        XCTAssertGreaterThan(refused, 20, "\(refused) refused, \(opened) opened")
+        XCTAssertGreaterThan(opened, 2, "\(refused) refused, \(opened) opened")
     }
 }

@@ -5,7 +5,8 @@ import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// A data directory that a test writes entry by entry.
 struct ScriptedDirectory {
@@ -38,8 +39,7 @@ struct ScriptedDirectory {
                 id: NodeID($0), peerAddress: "10.0.0.\($0):7501", clientAddress: "10.0.0.\($0):7401",
                 incarnation: Incarnation($0 * 11))
         }
-        return try #require(
-            Membership(clusterID: cluster, members: members, voters: ids.map { NodeID($0) }))
+        return try XCTUnwrap(Membership(clusterID: cluster, members: members, voters: ids.map { NodeID($0) }))
     }
 
     /// The directory of a node after the bootstrap of a cluster of three.
@@ -100,7 +100,7 @@ struct ScriptedDirectory {
         let backup = try readStoppedNode().backup
         var effects: [DiskEffect] = []
         let hasBegun = journal.beginSnapshot(backup.header, into: &effects)
-        try #require(hasBegun)
+        try require(hasBegun)
         let content = backup.snapshotContent()
         journal.appendSnapshot(content.span.bytes, now: .zero, into: &effects)
         journal.finishSnapshot(now: .zero, into: &effects)

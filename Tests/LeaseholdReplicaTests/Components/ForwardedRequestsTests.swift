@@ -1,9 +1,9 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct ForwardedRequestsTests {
+final class ForwardedRequestsTests: XCTestCase {
     private let client = Requester(
         connection: ConnectionID(slot: 1, generation: 1), correlation: CorrelationID(1))
     private let route = ForwardedRequests.Route(
@@ -15,19 +15,20 @@ struct ForwardedRequestsTests {
             outlivesLeadership: outlivesLeadership)
     }
 
-    @Test func responseFindsItsRequestOnce() {
+    func testResponseFindsItsRequestOnce() {
         var requests = ForwardedRequests()
         let (first, second) = (requests.add(request()), requests.add(request()))
-        #expect(first != second && requests.count == 2)
+        XCTAssertNotEqual(first, second)
+        XCTAssertEqual(requests.count, 2)
         let other = ConnectionID(slot: 8, generation: 1)
         let found = [other, route.connection, route.connection].map { requests.remove(first, answeredOn: $0) != nil }
-        #expect(found == [false, true, false])
+        XCTAssertEqual(found, [false, true, false])
         let third = requests.add(request())
-        #expect(third != first, "numbers are not reused, although slots are")
-        #expect(requests.violations() == [])
+        XCTAssertNotEqual(third, first, "numbers are not reused, although slots are")
+        XCTAssertEqual(requests.violations(), [])
     }
 
-    @Test func requestsOfALostLeaderAreRemoved() {
+    func testRequestsOfALostLeaderAreRemoved() {
         var requests = ForwardedRequests()
         _ = requests.add(request())
         _ = requests.add(request(outlivesLeadership: true))
@@ -36,8 +37,10 @@ struct ForwardedRequestsTests {
             requests.removeLost(route: nil, now: .zero) { _ in true },
             requests.removeLost(route: nil, now: MonotonicTime(1_000)) { _ in true },
         ]
-        #expect(lost.map(\.count) == [0, 1, 1])
-        #expect(requests.count == 0 && requests.deadline == .never && requests.violations() == [])
+        XCTAssertEqual(lost.map(\.count), [0, 1, 1])
+        XCTAssertEqual(requests.count, 0)
+        XCTAssertEqual(requests.deadline, .never)
+        XCTAssertEqual(requests.violations(), [])
     }
 }
 

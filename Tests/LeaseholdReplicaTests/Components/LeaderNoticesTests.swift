@@ -1,15 +1,16 @@
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct LeaderNoticesTests {
+final class LeaderNoticesTests: XCTestCase {
     private var notices = LeaderNotices()
     private var sessions = SessionTable(hashSeed: 1, nextCheck: .never)
     private let leader = LeaderHint(node: NodeID(2), clientAddress: "n2:7401", term: Term(3))
 
-    init() {
+    override func setUp() {
         for slot in 0..<1_000 {
             let connection = ConnectionID(slot: slot, generation: 1)
             sessions.insert(Session(connection: connection, role: slot == 7 ? .newPeer : .newClient, openedAt: .zero))
@@ -19,25 +20,26 @@ struct LeaderNoticesTests {
     }
 
     /// Returns the slots that one turn notifies.
-    private mutating func runTurn(naming leader: LeaderHint) -> [Int] {
+    private func runTurn(naming leader: LeaderHint) -> [Int] {
         var output = TurnOutput()
         notices.sendSlice(of: 64, naming: leader, to: sessions, now: .zero, &output)
         return output.effects.compactMap { if case .send(let connection, _) = $0 { connection.slot } else { nil } }
     }
 
-    @Test mutating func eachClientIsNotifiedOnceAndEachTurnIsShort() {
+    func testEachClientIsNotifiedOnceAndEachTurnIsShort() {
         var turns: [[Int]] = []
         while notices.deadline != .never, turns.count < 100 { turns.append(runTurn(naming: leader)) }
-        #expect(Array(turns.joined()) == (0..<1_000).filter { $0 != 7 })
-        #expect(turns.allSatisfy { $0.count <= 64 })
+        XCTAssertEqual(Array(turns.joined()), (0..<1_000).filter { $0 != 7 })
+        assertAll(turns) { $0.count <= 64 }
     }
 
-    @Test mutating func noticesStopDuringAnElectionAndBeginAgainAfterIt() {
+    func testNoticesStopDuringAnElectionAndBeginAgainAfterIt() {
         _ = runTurn(naming: leader)
         let duringElection = runTurn(naming: .none)
-        #expect(duringElection.isEmpty && notices.deadline == .never)
+        assertEmpty(duringElection)
+        XCTAssertEqual(notices.deadline, .never)
         notices.restart()
         let afterElection = runTurn(naming: leader)
-        #expect(afterElection.first == 0)
+        XCTAssertEqual(afterElection.first, 0)
     }
 }

@@ -1,10 +1,10 @@
 import LeaseholdBase
 import Raft
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct PendingReadsTests {
+final class PendingReadsTests: XCTestCase {
     private let connections = (0..<3).map { ConnectionID(slot: $0, generation: 1) }
 
     private func read(_ number: UInt64, on connection: Int = 0, owner: UInt64 = 0) -> PendingReads.Read {
@@ -20,7 +20,7 @@ struct PendingReadsTests {
         reads.recordApplied(.zero)
     }
 
-    @Test func identitiesTakeTurnsByTheCostOfTheirReads() {
+    func testIdentitiesTakeTurnsByTheCostOfTheirReads() {
         var reads = PendingReads()
         for number in 1...6 as ClosedRange<UInt64> { reads.add(read(number, owner: number <= 3 ? 1 : 2)) }
         confirm(&reads, through: 6)
@@ -29,10 +29,11 @@ struct PendingReadsTests {
             order.append(read.number.rawValue)
             reads.charge(read.number.rawValue <= 3 ? ReplicaLimits.readQuantumBytes : 100)
         }
-        #expect(order == [1, 4, 5, 6, 2, 3] && reads.count == 0)
+        XCTAssertEqual(order, [1, 4, 5, 6, 2, 3])
+        XCTAssertEqual(reads.count, 0)
     }
 
-    @Test func urgentReadsDoNotWaitForOtherReadsOfTheirIdentity() {
+    func testUrgentReadsDoNotWaitForOtherReadsOfTheirIdentity() {
         var reads = PendingReads()
         for number in 1...4 as ClosedRange<UInt64> {
             var read = read(number)
@@ -42,23 +43,24 @@ struct PendingReadsTests {
         confirm(&reads, through: 4)
         _ = reads.nextConfirmed()
         reads.charge(ReplicaLimits.readQuantumBytes)
-        #expect(reads.nextConfirmed()?.number == ReadNumber(4))
+        XCTAssertEqual(reads.nextConfirmed()?.number, ReadNumber(4))
     }
 
-    @Test func readsWaitForTheirConfirmationAndTheirIndex() {
+    func testReadsWaitForTheirConfirmationAndTheirIndex() {
         var reads = PendingReads()
         for number in 1...3 as ClosedRange<UInt64> { reads.add(read(number)) }
         reads.recordApplied(LogIndex(6))
-        #expect(!reads.hasConfirmed)
+        XCTAssertFalse(reads.hasConfirmed)
         reads.confirm(through: ReadNumber(2), at: LogIndex(7))
         reads.recordApplied(LogIndex(6))
-        #expect(!reads.hasConfirmed)
+        XCTAssertFalse(reads.hasConfirmed)
         reads.recordApplied(LogIndex(7))
         let confirmed = [reads.nextConfirmed(), reads.nextConfirmed(), reads.nextConfirmed()]
-        #expect(confirmed.map { $0?.number.rawValue } == [1, 2, nil] && reads.count == 1)
+        XCTAssertEqual(confirmed.map { $0?.number.rawValue }, [1, 2, nil])
+        XCTAssertEqual(reads.count, 1)
     }
 
-    @Test func pausedReadsAreResumedByConnection() {
+    func testPausedReadsAreResumedByConnection() {
         var reads = PendingReads()
         for number in 1...4 as ClosedRange<UInt64> { reads.add(read(number, on: number == 2 ? 1 : 0)) }
         confirm(&reads, through: 3)
@@ -67,22 +69,25 @@ struct PendingReadsTests {
                 reads.pause(read, waitingFor: read.requester.connection, now: MonotonicTime(5))
             }
         }
-        #expect(reads.pausedCount == 2 && reads.count == 4)
-        #expect(reads.connectionPaused(before: MonotonicTime(6)) == connections[0])
-        #expect(reads.connectionPaused(before: MonotonicTime(5)) == nil)
+        XCTAssertEqual(reads.pausedCount, 2)
+        XCTAssertEqual(reads.count, 4)
+        XCTAssertEqual(reads.connectionPaused(before: MonotonicTime(6)), connections[0])
+        XCTAssertNil(reads.connectionPaused(before: MonotonicTime(5)))
         reads.resume(waitingFor: connections[1])
         let next = [reads.nextConfirmed(), reads.nextConfirmed(), reads.nextConfirmed()]
-        #expect(next.map { $0?.number.rawValue } == [3, 2, nil])
-        #expect(reads.removeAll().map(\.number.rawValue) == [1, 4] && reads.violations(isLeader: false) == [])
+        XCTAssertEqual(next.map { $0?.number.rawValue }, [3, 2, nil])
+        XCTAssertEqual(reads.removeAll().map(\.number.rawValue), [1, 4])
+        XCTAssertEqual(reads.violations(isLeader: false), [])
     }
 
-    @Test func turnHasALimitForResponses() {
+    func testTurnHasALimitForResponses() {
         var reads = PendingReads()
         reads.charge(ReplicaLimits.readBytesPerTurn - 1)
-        #expect(reads.hasRoomThisTurn)
+        XCTAssertTrue(reads.hasRoomThisTurn)
         reads.charge(1)
-        #expect(!reads.hasRoomThisTurn)
+        XCTAssertFalse(reads.hasRoomThisTurn)
         reads.beginTurn()
-        #expect(reads.hasRoomThisTurn && reads.bytesThisTurn == 0)
+        XCTAssertTrue(reads.hasRoomThisTurn)
+        XCTAssertEqual(reads.bytesThisTurn, 0)
     }
 }

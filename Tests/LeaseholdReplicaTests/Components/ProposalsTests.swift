@@ -1,11 +1,11 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct ProposalsTests {
+final class ProposalsTests: XCTestCase {
     private func request(_ number: UInt64) -> PendingProposals.Request {
         let requester = Requester(connection: ConnectionID(slot: 1, generation: 1), correlation: CorrelationID(number))
         return PendingProposals.Request(requester: requester, ticket: .free)
@@ -16,44 +16,50 @@ struct ProposalsTests {
         proposals.completed.map { [$0.request.requester.correlation.rawValue, $0.isApplied ? 1 : 0] }
     }
 
-    @Test func requestsAreCompletedInTheOrderOfTheirEntries() {
+    func testRequestsAreCompletedInTheOrderOfTheirEntries() {
         var proposals = Proposals()
         proposals.add(request(1), index: LogIndex(5), term: Term(2))
         proposals.add(request(2), index: LogIndex(7), term: Term(2))
         proposals.entryApplied(LogIndex(5), term: Term(2))
-        #expect(completed(proposals) == [[1, 1]] && proposals.pendingCount == 1)
+        XCTAssertEqual(completed(proposals), [[1, 1]])
+        XCTAssertEqual(proposals.pendingCount, 1)
         proposals.entryApplied(LogIndex(6), term: Term(2))
-        #expect(completed(proposals) == [] && proposals.violations(isLeader: true) == [])
-        #expect(!proposals.violations(isLeader: false).isEmpty, "a follower responses no commands")
+        XCTAssertEqual(completed(proposals), [])
+        XCTAssertEqual(proposals.violations(isLeader: true), [])
+        XCTAssertFalse(proposals.violations(isLeader: false).isEmpty, "a follower responses no commands")
         proposals.entryApplied(LogIndex(7), term: Term(2))
-        #expect(completed(proposals) == [[2, 1]] && proposals.pendingCount == 0)
+        XCTAssertEqual(completed(proposals), [[2, 1]])
+        XCTAssertEqual(proposals.pendingCount, 0)
     }
 
-    @Test func entryOfAnotherTermCompletesNoCommand() {
+    func testEntryOfAnotherTermCompletesNoCommand() {
         var proposals = Proposals()
         proposals.add(request(1), index: LogIndex(5), term: Term(2))
         proposals.entryApplied(LogIndex(5), term: Term(3))
-        #expect(completed(proposals) == [[1, 0]])
+        XCTAssertEqual(completed(proposals), [[1, 0]])
     }
 
-    @Test func losingLeadershipReturnsAllRequesters() {
+    func testLosingLeadershipReturnsAllRequesters() {
         var proposals = Proposals()
         for number in 1...3 as ClosedRange<UInt64> {
             proposals.add(request(number), index: LogIndex(number), term: Term(1))
         }
         proposals.pulse.appended(at: LogIndex(4))
         let lost = proposals.leadershipLost().map(\.requester.correlation.rawValue)
-        #expect(lost == [1, 2, 3] && proposals.pendingCount == 0 && proposals.pulse.inFlight == nil)
-        #expect(proposals.violations(isLeader: false) == [])
+        XCTAssertEqual(lost, [1, 2, 3])
+        XCTAssertEqual(proposals.pendingCount, 0)
+        XCTAssertNil(proposals.pulse.inFlight)
+        XCTAssertEqual(proposals.violations(isLeader: false), [])
     }
 
-    @Test func onePulseIsInFlightAtATime() {
+    func testOnePulseIsInFlightAtATime() {
         var pulse = Proposals.Internal()
         let now = MonotonicTime(1_000)
-        #expect(pulse.isAllowed(now: now))
+        XCTAssertTrue(pulse.isAllowed(now: now))
         pulse.wait(until: MonotonicTime(2_000))
-        #expect(!pulse.isAllowed(now: now) && pulse.isAllowed(now: MonotonicTime(2_000)))
+        XCTAssertFalse(pulse.isAllowed(now: now))
+        XCTAssertTrue(pulse.isAllowed(now: MonotonicTime(2_000)))
         pulse.appended(at: LogIndex(9))
-        #expect(!pulse.isAllowed(now: MonotonicTime(3_000)))
+        XCTAssertFalse(pulse.isAllowed(now: MonotonicTime(3_000)))
     }
 }

@@ -1,9 +1,10 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct SendPacerTests {
+final class SendPacerTests: XCTestCase {
     /// Sends 3,200 frames in slices of 32, each of which takes a time.
     private func timeToSend(perSlice: Nanoseconds) -> Nanoseconds {
         var pacer = SendPacer(maxFrameInterval: .microseconds(200))
@@ -18,12 +19,16 @@ struct SendPacerTests {
         return now - start
     }
 
-    @Test(arguments: [100, 320, 2_000] as [Int64]) func framesGetHalfOfTheTime(microseconds: Int64) {
-        let used = Nanoseconds.microseconds(microseconds) * 100
-        #expect((used * 2 - .milliseconds(3)...used * 2).contains(timeToSend(perSlice: used / 100)))
+    func testFramesGetHalfOfTheTime() {
+        forEachCase([100, 320, 2_000] as [Int64]) { microseconds in
+            let used = Nanoseconds.microseconds(microseconds) * 100
+            let time = timeToSend(perSlice: used / 100)
+            XCTAssertGreaterThanOrEqual(time, used * 2 - .milliseconds(3))
+            XCTAssertLessThanOrEqual(time, used * 2)
+        }
     }
 
-    @Test func otherWorkDoesNotDelayFramesFurther() {
-        #expect(timeToSend(perSlice: .milliseconds(10)) == .seconds(1))
+    func testOtherWorkDoesNotDelayFramesFurther() {
+        XCTAssertEqual(timeToSend(perSlice: .milliseconds(10)), .seconds(1))
     }
 }

@@ -2,11 +2,12 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct DirectoryReplacementTests {
+final class DirectoryReplacementTests: XCTestCase {
     private static let cluster = ClusterID(high: 1, low: 1)
 
     private static var configuration: ReplicaConfiguration {
@@ -26,7 +27,7 @@ struct DirectoryReplacementTests {
     private func open(_ disk: inout SimulatedDisk) throws -> UInt64 {
         let now = TimeReading(monotonic: MonotonicTime(1), wall: .zero)
         let replica = try Replica.open(Self.configuration, disk: &disk, seed: 1, now: now)
-        try #require(replica.cluster == Self.cluster, "a directory without a cluster could bootstrap")
+        try requireEqual(replica.cluster, Self.cluster, "a directory without a cluster could bootstrap")
         return replica.configuration.id.rawValue
     }
 
@@ -36,38 +37,42 @@ struct DirectoryReplacementTests {
     }
 
     /// Node 5 is current, and node 4 is in `previous`. Every crash leaves node 5 or node 6, each with all its files.
-    @Test(arguments: [true, false]) func replacementIsAtomic(keepsCurrent: Bool) throws {
-        var start = SimulatedDisk()
-        for id: UInt64 in [4, 5] {
-            try stage(id, on: &start)
-            #expect(try open(&start) == id)
-        }
-        var seen: Set<UInt64> = []
-        for calls in 0..<200 {
-            var disk = start
-            disk.script.failsAfter = disk.script.count + calls
-            let isDone = (try? stage(6, keepsCurrent: keepsCurrent, on: &disk)) != nil && (try? open(&disk)) != nil
-            for var image in disk.crashImages(.coarse) + [disk] {
-                image.endProcess()
-                image.script.failsAfter = .max
-                let id = try open(&image)
-                seen.insert(id)
-                try #require(try previousOwner(image) == (id == 6 && keepsCurrent ? 5 : 4))
-                try #require(image.fileNames.count { $0.hasPrefix("previous/journal/") && $0.hasSuffix(".seg") } == 1)
-                if id == 6 { try #require(!image.fileNames.contains { $0.hasPrefix("next.") }) }
-                // The remains of an interrupted attempt do not disturb the next one.
-                try stage(7, on: &image)
-                try #require(try open(&image) == 7 && previousOwner(image) == id)
+    func testReplacementIsAtomic() {
+        forEachCase([true, false]) { keepsCurrent in
+            var start = SimulatedDisk()
+            for id: UInt64 in [4, 5] {
+                try stage(id, on: &start)
+                XCTAssertEqual(try open(&start), id)
             }
-            if isDone { return #expect(seen == [5, 6]) }
+            var seen: Set<UInt64> = []
+            for calls in 0..<200 {
+                var disk = start
+                disk.script.failsAfter = disk.script.count + calls
+                let isDone = (try? stage(6, keepsCurrent: keepsCurrent, on: &disk)) != nil && (try? open(&disk)) != nil
+                for var image in disk.crashImages(.coarse) + [disk] {
+                    image.endProcess()
+                    image.script.failsAfter = .max
+                    let id = try open(&image)
+                    seen.insert(id)
+                    try requireEqual(try previousOwner(image), (id == 6 && keepsCurrent ? 5 : 4))
+                    try requireEqual(
+                        image.fileNames.count { $0.hasPrefix("previous/journal/") && $0.hasSuffix(".seg") }, 1)
+                    if id == 6 { try require(!image.fileNames.contains { $0.hasPrefix("next.") }) }
+                    // The remains of an interrupted attempt do not disturb the next one.
+                    try stage(7, on: &image)
+                    try requireEqual(try open(&image), 7)
+                    try requireEqual(previousOwner(image), id)
+                }
+                if isDone { return XCTAssertEqual(seen, [5, 6]) }
+            }
+            XCTFail("the replacement never completes")
         }
-        Issue.record("the replacement never completes")
     }
 
-    @Test func pendingReplacementIsNotOverwritten() throws {
+    func testPendingReplacementIsNotOverwritten() throws {
         var disk = SimulatedDisk()
         try stage(4, on: &disk)
-        #expect(throws: JournalError.alreadyInitialized) { try stage(5, on: &disk) }
-        #expect(try open(&disk) == 4)
+        assertThrows(JournalError.alreadyInitialized) { try stage(5, on: &disk) }
+        XCTAssertEqual(try open(&disk), 4)
     }
 }

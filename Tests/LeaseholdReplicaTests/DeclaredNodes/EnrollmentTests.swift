@@ -2,11 +2,11 @@ import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct EnrollmentTests {
+final class EnrollmentTests: XCTestCase {
     private static let restored = ClusterID(high: 2, low: 2)
 
     private func decide(_ scene: DeclaredScene, leaderless: Nanoseconds = .zero) -> Enrollment.Decision {
@@ -24,28 +24,28 @@ struct EnrollmentTests {
         if case .wait(let reason) = decision { reason.contains(text) } else { false }
     }
 
-    @Test func rolledBackNodeAppliesOnlyToAMajorityAndADivergedOneNever() {
+    func testRolledBackNodeAppliesOnlyToAMajorityAndADivergedOneNever() {
         var scene = DeclaredScene(list: "abc", voters: "abc")
         (scene.own.fault, scene.own.hasLeader) = (.diverged, false)
-        #expect(waits(decide(scene), for: "backup restore"))
+        XCTAssertTrue(waits(decide(scene), for: "backup restore"))
         scene.own.fault = .rolledBack
-        #expect(decide(scene) == .requestJoin(cluster: DeclaredScene.cluster))
+        XCTAssertEqual(decide(scene), .requestJoin(cluster: DeclaredScene.cluster))
         for name in ["b", "c"] { scene[name]?.hasLeader = false }
-        #expect(waits(decide(scene), for: "restore a backup"))
+        XCTAssertTrue(waits(decide(scene), for: "restore a backup"))
     }
 
-    @Test func onlyMembersCanReportARollback() throws {
+    func testOnlyMembersCanReportARollback() throws {
         var scene = DeclaredScene(list: "abcd", voters: "abc")
-        var report = try #require(scene["b"])
-        #expect(enrollment(scene).isCurrentMember(report))
+        var report = try XCTUnwrap(scene["b"])
+        XCTAssertTrue(enrollment(scene).isCurrentMember(report))
         report.peerAddress = "d"
-        #expect(!enrollment(scene).isCurrentMember(report))
+        XCTAssertFalse(enrollment(scene).isCurrentMember(report))
         let later = DeclaredScene(list: "abcd", voters: "abcd")
-        report = try #require(later["d"])
+        report = try XCTUnwrap(later["d"])
         scene["d"] = report
-        #expect(!enrollment(scene).isCurrentMember(report), "a node cannot vouch for itself")
+        XCTAssertFalse(enrollment(scene).isCurrentMember(report), "a node cannot vouch for itself")
         scene.others = later.others
-        #expect(enrollment(scene).isCurrentMember(report))
+        XCTAssertTrue(enrollment(scene).isCurrentMember(report))
     }
 
     /// Restores the cluster on one machine.
@@ -57,82 +57,83 @@ struct EnrollmentTests {
             clusterID: Self.restored, members: [member], voters: [member.id], predecessor: DeclaredScene.cluster)
     }
 
-    @Test func bootstrapNeedsEveryNodeEmptyWithTheSameList() {
+    func testBootstrapNeedsEveryNodeEmptyWithTheSameList() {
         let scene = DeclaredScene(list: "abc")
-        #expect(decide(scene) == .awaitInitialization)
+        XCTAssertEqual(decide(scene), .awaitInitialization)
         var (silent, different, seen) = (scene, scene, scene)
         silent["c"] = nil
         different["c"]?.declared = ["a", "c", "d"]
         seen["c"]?.seenCluster = DeclaredScene.cluster
-        #expect(waits(decide(silent), for: "c does not answer"))
-        #expect(waits(decide(different), for: "c has another list"))
-        #expect(waits(decide(seen), for: "which c has seen"))
-        #expect(waits(decide(DeclaredScene(list: "bcd")), for: "not in this node's list"))
+        XCTAssertTrue(waits(decide(silent), for: "c does not answer"))
+        XCTAssertTrue(waits(decide(different), for: "c has another list"))
+        XCTAssertTrue(waits(decide(seen), for: "which c has seen"))
+        XCTAssertTrue(waits(decide(DeclaredScene(list: "bcd")), for: "not in this node's list"))
     }
 
-    @Test func undeclaredNodeWithDataOnlyPreventsABootstrap() {
+    func testUndeclaredNodeWithDataOnlyPreventsABootstrap() {
         var scene = DeclaredScene(list: "abc")
         scene["d"] = DeclaredScene(list: "def", voters: "def")["d"]
-        #expect(waits(decide(scene), for: "d declares this node"))
+        XCTAssertTrue(waits(decide(scene), for: "d declares this node"))
         // It may be a removed node that forges a cluster for this one.
         let victim = Member(
             id: NodeID(1), peerAddress: "a", clientAddress: "a", incarnation: scene.own.identity.incarnation)
         let forged = Membership(clusterID: DeclaredScene.cluster, members: [victim], voters: [victim.id]) ?? .none
         scene["d"]?.firstEntry = BootstrapEntry(forged).payload
-        #expect(waits(decide(scene), for: "d declares this node"))
+        XCTAssertTrue(waits(decide(scene), for: "d declares this node"))
     }
 
-    @Test func emptyNodeWaitsWithoutAMajority() {
+    func testEmptyNodeWaitsWithoutAMajority() {
         var scene = DeclaredScene(list: "abc", voters: "abc")
         for name in ["a", "b"] { scene[name] = DeclaredScene.empty(name, in: scene.list) }
         scene["c"]?.hasLeader = false
-        #expect(waits(decide(scene), for: "backup-and-restore.md"))
+        XCTAssertTrue(waits(decide(scene), for: "backup-and-restore.md"))
     }
 
-    @Test func emptyNodeStartsOverOnceItsAdditionIsCommitted() {
+    func testEmptyNodeStartsOverOnceItsAdditionIsCommitted() {
         var scene = DeclaredScene(list: "abc", voters: "abc", learners: "a")
         scene["a"] = DeclaredScene.empty("a", in: scene.list)
-        #expect(
-            decide(scene) == .requestJoin(cluster: DeclaredScene.cluster), "the learner is that of an earlier process")
+        XCTAssertEqual(
+            decide(scene), .requestJoin(cluster: DeclaredScene.cluster), "the learner is that of an earlier process")
         scene.own.progress.process = Incarnation(103)
         let identity = NodeIdentity(node: NodeID(4), incarnation: Incarnation(103))
         let next = NextDirectory(identity: identity, cluster: DeclaredScene.cluster, keepsCurrent: false)
-        #expect(decide(scene) == .startOver(next))
+        XCTAssertEqual(decide(scene), .startOver(next))
     }
 
-    @Test func removalNeedsACommittedMembershipAndNoLeader() {
+    func testRemovalNeedsACommittedMembershipAndNoLeader() {
         var scene = DeclaredScene(list: "abcd", voters: "bcda")
         let lagging = DeclaredScene(list: "bcd", voters: "bcd").membership
         scene["b"]?.membership = lagging
         scene.own.hasLeader = false
-        #expect(decide(scene, leaderless: .seconds(5)) == .stay, "that membership is older than this node's addition")
+        XCTAssertEqual(
+            decide(scene, leaderless: .seconds(5)), .stay, "that membership is older than this node's addition")
         scene["b"]?.membership = Membership(
             clusterID: lagging.clusterID, members: lagging.members, voters: lagging.voters, highestID: NodeID(4))
-        #expect(decide(scene, leaderless: .seconds(5)) == .requestJoin(cluster: DeclaredScene.cluster))
-        #expect(decide(scene, leaderless: .seconds(1)) == .stay)
+        XCTAssertEqual(decide(scene, leaderless: .seconds(5)), .requestJoin(cluster: DeclaredScene.cluster))
+        XCTAssertEqual(decide(scene, leaderless: .seconds(1)), .stay)
     }
 
-    @Test func memberFollowsARestoreOnlyAfterThirtySecondsWithoutALeader() {
+    func testMemberFollowsARestoreOnlyAfterThirtySecondsWithoutALeader() {
         var scene = DeclaredScene(list: "abc", voters: "abc")
         restore(on: "b", &scene)
         scene.own.hasLeader = false
-        #expect(decide(scene, leaderless: .seconds(30)) == .stay, "c has a leader")
+        XCTAssertEqual(decide(scene, leaderless: .seconds(30)), .stay, "c has a leader")
         scene["c"] = nil
-        #expect(decide(scene, leaderless: .seconds(29)) == .stay)
-        #expect(decide(scene, leaderless: .seconds(30)) == .requestJoin(cluster: Self.restored))
+        XCTAssertEqual(decide(scene, leaderless: .seconds(29)), .stay)
+        XCTAssertEqual(decide(scene, leaderless: .seconds(30)), .requestJoin(cluster: Self.restored))
         scene["b"]?.restore.hasMetRival = true
-        #expect(decide(scene, leaderless: .seconds(30)) == .stay, "the restore may be a mistake")
+        XCTAssertEqual(decide(scene, leaderless: .seconds(30)), .stay, "the restore may be a mistake")
         scene["b"]?.restore.hasMetRival = false
         scene["b"]?.membership?.predecessor = nil
-        #expect(decide(scene, leaderless: .seconds(30)) == .stay, "an unrelated cluster")
+        XCTAssertEqual(decide(scene, leaderless: .seconds(30)), .stay, "an unrelated cluster")
     }
 
-    @Test func emptyNodePrefersTheWorkingClusterToItsRestoredCopy() {
+    func testEmptyNodePrefersTheWorkingClusterToItsRestoredCopy() {
         var scene = DeclaredScene(list: "abcde", voters: "abcde")
         scene["a"] = DeclaredScene.empty("a", in: scene.list)
         restore(on: "b", &scene)
-        #expect(decide(scene) == .requestJoin(cluster: DeclaredScene.cluster))
+        XCTAssertEqual(decide(scene), .requestJoin(cluster: DeclaredScene.cluster))
         scene["b"]?.membership?.predecessor = nil
-        #expect(waits(decide(scene), for: "belong to clusters"))
+        XCTAssertTrue(waits(decide(scene), for: "belong to clusters"))
     }
 }

@@ -1,12 +1,13 @@
 import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// What a node answers to `leasehold init`.
-struct InitializationTests {
+final class InitializationTests: XCTestCase {
     private static let own = DeclaredNode(peerAddress: "a", clientAddress: "client-a")
     private let scene = DeclaredScene(list: "abc")
 
@@ -24,54 +25,57 @@ struct InitializationTests {
         ).response(to: InitializeRequest(ticket: ticket))
     }
 
-    @Test func foundingNeedsACurrentTicketOfThisProcess() {
-        #expect(respond(scene, ticket()) == nil)
+    func testFoundingNeedsACurrentTicketOfThisProcess() {
+        XCTAssertNil(respond(scene, ticket()))
         var foreign = ticket()
         foreign.process = Incarnation(5)
         for invalid in [nil, foreign, ticket(at: .seconds(-11)), ticket(at: .seconds(1))] {
-            #expect(respond(scene, invalid) == .confirm(ticket()))
+            XCTAssertEqual(respond(scene, invalid), .confirm(ticket()))
         }
     }
 
-    @Test func foundingNeedsRecentAgreementAfterTheTicket() {
+    func testFoundingNeedsRecentAgreementAfterTheTicket() {
         let later = ticket(at: .milliseconds(1))
-        #expect(respond(scene, later, after: .seconds(1)) == .confirm(later))
-        #expect(respond(scene, ticket(), after: .seconds(3)) == .confirm(ticket()))
+        XCTAssertEqual(respond(scene, later, after: .seconds(1)), .confirm(later))
+        XCTAssertEqual(respond(scene, ticket(), after: .seconds(3)), .confirm(ticket()))
         var stopping = scene
         stopping["c"]?.mayBootstrap = false
-        #expect(respond(stopping, ticket()) == .confirm(ticket()))
+        XCTAssertEqual(respond(stopping, ticket()), .confirm(ticket()))
     }
 
-    @Test func nodeThatHasJustStartedNeitherFoundsNorAgrees() {
+    func testNodeThatHasJustStartedNeitherFoundsNorAgrees() {
         let enrollment = Enrollment(
             declaration: Declaration(own: Self.own, list: scene.list), own: scene.own, uptime: .seconds(2),
             leaderless: .zero, discovery: scene.discovery, now: DeclaredScene.now)
         let response = enrollment.response(to: InitializeRequest(ticket: ticket()))
-        #expect(response == .wait("a has just started, and listens for a cluster") && !enrollment.mayBootstrap)
+        XCTAssertEqual(response, .wait("a has just started, and listens for a cluster"))
+        XCTAssertFalse(enrollment.mayBootstrap)
     }
 
-    @Test func ticketOverridesNoCondition() {
+    func testTicketOverridesNoCondition() {
         var (silent, seen, member) = (scene, scene, scene)
         silent["c"] = nil
         seen["c"]?.seenCluster = DeclaredScene.cluster
         member["c"] = DeclaredScene(list: "abc", voters: "abc")["c"]
-        #expect(
-            respond(silent, ticket()) == .wait("leasehold init needs all nodes running and empty: c does not answer"))
-        #expect(respond(seen, ticket()) == .seen(DeclaredScene.cluster, by: "c"))
-        #expect(respond(member, ticket()) == .exists(DeclaredScene.cluster, isReady: true))
-        #expect(respond(DeclaredScene(list: "0ab"), ticket()) == .redirect(clientAddress: "client-0"))
+        XCTAssertEqual(
+            respond(silent, ticket()), .wait("leasehold init needs all nodes running and empty: c does not answer"))
+        XCTAssertEqual(respond(seen, ticket()), .seen(DeclaredScene.cluster, by: "c"))
+        XCTAssertEqual(respond(member, ticket()), .exists(DeclaredScene.cluster, isReady: true))
+        XCTAssertEqual(respond(DeclaredScene(list: "0ab"), ticket()), .redirect(clientAddress: "client-0"))
     }
 
-    @Test(arguments: [
-        ("admin/ana", true), ("node", true), ("node/b.example", true), ("node/d.example", false), ("node/1", false),
-        ("client/worker", false), ("", false),
-    ])
-    func withTLSOnlyAdministratorsAndDeclaredNodesFound(name: String, isAllowed: Bool) throws {
-        let nodes = ["a", "b"].map { DeclaredNode(peerAddress: "\($0).example:7501", clientAddress: $0) }
-        let declaration = Declaration(own: nodes[0], list: try #require(NodeList(nodes)))
-        let automation = Automation(
-            ReplicaConfiguration(declaration), process: Incarnation(1), fault: nil, now: .zero)
-        #expect(automation.allowsInitialization(by: Identity(name) ?? .anonymous, usesTLS: true) == isAllowed)
+    func testWithTLSOnlyAdministratorsAndDeclaredNodesFound() {
+        let cases: [(name: String, isAllowed: Bool)] = [
+            ("admin/ana", true), ("node", true), ("node/b.example", true), ("node/d.example", false), ("node/1", false),
+            ("client/worker", false), ("", false),
+        ]
+        forEachCase(cases) { name, isAllowed in
+            let nodes = ["a", "b"].map { DeclaredNode(peerAddress: "\($0).example:7501", clientAddress: $0) }
+            let declaration = Declaration(own: nodes[0], list: try XCTUnwrap(NodeList(nodes)))
+            let automation = Automation(
+                ReplicaConfiguration(declaration), process: Incarnation(1), fault: nil, now: .zero)
+            XCTAssertEqual(automation.allowsInitialization(by: Identity(name) ?? .anonymous, usesTLS: true), isAllowed)
+        }
     }
 
     private func confirm(at node: inout SingleNode) -> InitializeResponse {
@@ -81,26 +85,28 @@ struct InitializationTests {
         return node.replica.initialize(InitializeRequest(ticket: ticket), now: node.now)
     }
 
-    @Test func interruptedFoundingIsNotReportedAndCanBeRepeated() throws {
+    func testInterruptedFoundingIsNotReportedAndCanBeRepeated() throws {
         let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
         var node = try SingleNode(founds: false) { $0.declaration = declaration }
         node.isDiskWorking = false
         let response = confirm(at: &node)
-        #expect(response == .founding(node.replica.cluster))
+        XCTAssertEqual(response, .founding(node.replica.cluster))
         let report = node.replica.automation.value.ownReport(node.replica.automationContext(at: node.now))
-        #expect(report.cluster == .uninitialized && !report.mayBootstrap)
+        XCTAssertEqual(report.cluster, .uninitialized)
+        XCTAssertFalse(report.mayBootstrap)
 
         node = try SingleNode(founds: false, on: node.disk) { $0.declaration = declaration }
-        #expect(!node.replica.isInitialized)
+        XCTAssertFalse(node.replica.isInitialized)
         let responses = [confirm(at: &node), confirm(at: &node)]
         let isReady = node.now.monotonic < node.replica.readyUntil
-        #expect(responses == [.founding(node.replica.cluster), .exists(node.replica.cluster, isReady: isReady)])
+        XCTAssertEqual(responses, [.founding(node.replica.cluster), .exists(node.replica.cluster, isReady: isReady)])
     }
 
-    @Test func unsetClockFoundsNoCluster() throws {
+    func testUnsetClockFoundsNoCluster() throws {
         let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
         var node = try SingleNode(founds: false) { ($0.declaration, $0.hasSmallTokens) = (declaration, false) }
         let response = confirm(at: &node)
-        #expect("\(response)".contains("has never been set") && !node.replica.isInitialized)
+        assertContains("\(response)", "has never been set")
+        XCTAssertFalse(node.replica.isInitialized)
     }
 }

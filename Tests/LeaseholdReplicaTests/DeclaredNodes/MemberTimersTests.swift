@@ -1,11 +1,11 @@
 import LeaseholdBase
 import LeaseholdPeerWire
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 @testable import Raft
 
-struct MemberTimersTests {
+final class MemberTimersTests: XCTestCase {
     private let member = NodeID(2)
 
     private func time(_ second: Int64) -> MonotonicTime { DeclaredScene.now + .seconds(second) }
@@ -22,33 +22,34 @@ struct MemberTimersTests {
         }
     }
 
-    @Test func nextLeaderContinuesTheSilence() {
+    func testNextLeaderContinuesTheSilence() {
         var (first, second) = (MemberTimers(), MemberTimers())
         lead(&first, term: 1, 0...20)
         second.copy(first.timers, now: time(20))
         lead(&second, term: 2, 20...25)
-        #expect(second[member].silent == .seconds(25) && second.unanswered(member) == .seconds(5))
+        XCTAssertEqual(second[member].silent, .seconds(25))
+        XCTAssertEqual(second.unanswered(member), .seconds(5))
         lead(&second, term: 3, 26...26, answers: true)
-        #expect(second[member].silent == .zero)
+        XCTAssertEqual(second[member].silent, .zero)
     }
 
-    @Test func learnerStaysCaughtUpUntilItLags() {
+    func testLearnerStaysCaughtUpUntilItLags() {
         var timers = MemberTimers()
         lead(&timers, term: 1, 0...5, answers: true)
         lead(&timers, term: 2, 5...5)
         lead(&timers, term: 2, 6...7, answers: true)
-        #expect(timers[member].caughtUp == .seconds(7))
+        XCTAssertEqual(timers[member].caughtUp, .seconds(7))
         lead(&timers, term: 2, 8...8, answers: true, lags: true)
-        #expect(timers[member].caughtUp == .zero)
+        XCTAssertEqual(timers[member].caughtUp, .zero)
     }
 
     /// The member may have returned meanwhile.
-    @Test func timeWithoutObservationCountsBackwards() {
+    func testTimeWithoutObservationCountsBackwards() {
         var timers = MemberTimers()
         lead(&timers, term: 1, 0...100)
         timers.rewind(until: time(110))
-        #expect(timers[member].silent == .seconds(20))
+        XCTAssertEqual(timers[member].silent, .seconds(20))
         lead(&timers, term: 1, 170...170)
-        #expect(timers[member].silent == .seconds(1), "the leader was paused")
+        XCTAssertEqual(timers[member].silent, .seconds(1), "the leader was paused")
     }
 }

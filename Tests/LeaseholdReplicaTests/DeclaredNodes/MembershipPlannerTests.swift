@@ -1,12 +1,12 @@
 import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 @testable import Raft
 
-struct MembershipPlannerTests {
+final class MembershipPlannerTests: XCTestCase {
     /// The changes that the leader `a` may make after it has watched the members for some seconds.
     private func changes(_ scene: DeclaredScene, after seconds: Int64, silent: [UInt64] = [], diverged: [String] = [])
         -> [MembershipChange]
@@ -28,63 +28,63 @@ struct MembershipPlannerTests {
         return planner.steps.compactMap { if case .change(let change, _) = $0 { change } else { nil } }
     }
 
-    @Test func silenceAloneRemovesNobody() {
+    func testSilenceAloneRemovesNobody() {
         var scene = DeclaredScene(list: "abcde", voters: "abcde")
         scene["e"] = nil
-        #expect(changes(scene, after: 600, silent: [5]) == [])
+        XCTAssertEqual(changes(scene, after: 600, silent: [5]), [])
     }
 
-    @Test func onlyJoinRequestsOfDeclaredNodesAreAccepted() throws {
+    func testOnlyJoinRequestsOfDeclaredNodesAreAccepted() throws {
         var scene = DeclaredScene(list: "abcd", voters: "abc")
-        #expect(changes(scene, after: 0) == [])
+        XCTAssertEqual(changes(scene, after: 0), [])
         scene["e"] = DeclaredScene.empty("e", in: scene.list)
         for name in ["d", "e"] { scene[name]?.joinRequest = DeclaredScene.cluster }
-        let process = try #require(scene["d"]).process
+        let process = try XCTUnwrap(scene["d"]).process
         let member = Member(id: NodeID(4), peerAddress: "d", clientAddress: "client-d", incarnation: process)
-        #expect(changes(scene, after: 0) == [.addLearner(member)])
-        #expect(changes(scene, after: 0, diverged: ["d"]) == [], "it would set the only copy of an entry aside")
+        XCTAssertEqual(changes(scene, after: 0), [.addLearner(member)])
+        XCTAssertEqual(changes(scene, after: 0, diverged: ["d"]), [], "it would set the only copy of an entry aside")
         scene.own.levels = CommandLevels(supported: 2, active: 2)
-        #expect(changes(scene, after: 0) == [], "its program is too old")
+        XCTAssertEqual(changes(scene, after: 0), [], "its program is too old")
     }
 
-    @Test func learnerIsPromotedAfterTenSeconds() {
+    func testLearnerIsPromotedAfterTenSeconds() {
         let scene = DeclaredScene(list: "abcd", voters: "abc", learners: "d")
-        #expect(changes(scene, after: 9) == [])
-        #expect(changes(scene, after: 10) == [.promote(NodeID(4))])
+        XCTAssertEqual(changes(scene, after: 9), [])
+        XCTAssertEqual(changes(scene, after: 10), [.promote(NodeID(4))])
     }
 
-    @Test func successorReplacesOnlyASilentVoter() {
+    func testSuccessorReplacesOnlyASilentVoter() {
         let scene = DeclaredScene(list: "abc", voters: "abc", learners: "c")
-        #expect(changes(scene, after: 600) == [])
-        #expect(changes(scene, after: 29, silent: [3]) == [])
-        #expect(changes(scene, after: 30, silent: [3]) == [.replace(NodeID(3), with: NodeID(4))])
+        XCTAssertEqual(changes(scene, after: 600), [])
+        XCTAssertEqual(changes(scene, after: 29, silent: [3]), [])
+        XCTAssertEqual(changes(scene, after: 30, silent: [3]), [.replace(NodeID(3), with: NodeID(4))])
     }
 
-    @Test func newIncarnationReplacesASilentLearner() {
+    func testNewIncarnationReplacesASilentLearner() {
         var scene = DeclaredScene(list: "abcd", voters: "abc", learners: "d")
         scene["d"] = DeclaredScene.empty("d", in: scene.list)
-        #expect(changes(scene, after: 29, silent: [4]) == [])
-        #expect(changes(scene, after: 30, silent: [4]) == [.remove(NodeID(4))])
+        XCTAssertEqual(changes(scene, after: 29, silent: [4]), [])
+        XCTAssertEqual(changes(scene, after: 30, silent: [4]), [.remove(NodeID(4))])
     }
 
-    @Test func learnerWithTheLeadersNameIsRemoved() {
+    func testLearnerWithTheLeadersNameIsRemoved() {
         var scene = DeclaredScene(list: "abc", voters: "abc", learners: "a")
         scene.own.identity = NodeIdentity(node: NodeID(1), incarnation: Incarnation(100))
-        #expect(changes(scene, after: 30, silent: [4]) == [.remove(NodeID(4))])
+        XCTAssertEqual(changes(scene, after: 30, silent: [4]), [.remove(NodeID(4))])
     }
 
-    @Test func removalNeedsEqualListsAndARunningMajority() {
+    func testRemovalNeedsEqualListsAndARunningMajority() {
         let scene = DeclaredScene(list: "abc", voters: "abcde")
         let removal = [MembershipChange.reconfigure(promote: [], remove: [NodeID(4), NodeID(5)])]
-        #expect(changes(scene, after: 5) == removal)
+        XCTAssertEqual(changes(scene, after: 5), removal)
         var (different, down) = (scene, scene)
         different["c"]?.declared = ["a", "b", "c", "d"]
-        #expect(changes(different, after: 5) == [])
+        XCTAssertEqual(changes(different, after: 5), [])
         down["c"] = nil
-        #expect(changes(down, after: 5) == [], "it takes part in consensus, and its list is unknown")
-        #expect(changes(down, after: 5, silent: [3]) == removal)
+        XCTAssertEqual(changes(down, after: 5), [], "it takes part in consensus, and its list is unknown")
+        XCTAssertEqual(changes(down, after: 5, silent: [3]), removal)
         down["b"]?.stopStage = .waiting
-        #expect(changes(down, after: 5, silent: [3]) == [])
-        #expect(changes(DeclaredScene(list: "ab", voters: "abc"), after: 5) == [], "three voters must remain")
+        XCTAssertEqual(changes(down, after: 5, silent: [3]), [])
+        XCTAssertEqual(changes(DeclaredScene(list: "ab", voters: "abc"), after: 5), [], "three voters must remain")
     }
 }

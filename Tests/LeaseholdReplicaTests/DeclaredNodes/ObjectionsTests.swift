@@ -3,14 +3,21 @@ import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct ObjectionsTests {
-    private var scene = DeclaredScene(list: "abc", voters: "abc")
-    private var objections = Objections()
-    private var rights = ClusterRights()
+final class ObjectionsTests: XCTestCase {
+    private var scene: DeclaredScene!
+    private var objections: Objections!
+    private var rights: ClusterRights!
+
+    override func setUp() {
+        scene = DeclaredScene(list: "abc", voters: "abc")
+        objections = Objections()
+        rights = ClusterRights()
+    }
 
     private var context: AutomationContext {
         AutomationContext(
@@ -23,8 +30,8 @@ struct ObjectionsTests {
     }
 
     /// Returns whether node `a` is suspended after a report that calls it rolled back.
-    private mutating func isSuspended(by report: NodeReport?, against process: Incarnation? = nil) throws -> Bool {
-        var report = try #require(report)
+    private func isSuspended(by report: NodeReport?, against process: Incarnation? = nil) throws -> Bool {
+        var report = try XCTUnwrap(report)
         report.rolledBackProcess = process ?? scene.own.process
         objections.record(report, process: scene.own.process, isDeclared: true, context)
         objections.update(reports: scene.others, context)
@@ -34,48 +41,57 @@ struct ObjectionsTests {
     /// A node with an ID that the scene's membership does not know.
     private var stranger: NodeReport? { DeclaredScene(list: "abcd", voters: "abcd")["d"] }
 
-    @Test(arguments: [(true, true, 0), (true, false, 450), (false, true, 3_000)])
-    mutating func startWaitsUntilEachNameHasAnsweredOrFailed(isHeard: Bool, declaresPeers: Bool, milliseconds: Int64) {
-        let (start, end) = (DeclaredScene.now, DeclaredScene.now + .milliseconds(milliseconds))
-        let due = objections.checkStart(isHeard: isHeard, declaresPeers: declaresPeers, now: start)
-        #expect(objections.abstains == (end > start) && due == (end > start ? end : .never))
-        _ = objections.checkStart(isHeard: isHeard, declaresPeers: declaresPeers, now: end)
-        #expect(!objections.abstains)
+    func testStartWaitsUntilEachNameHasAnsweredOrFailed() {
+        let cases: [(isHeard: Bool, declaresPeers: Bool, milliseconds: Int64)] = [
+            (true, true, 0), (true, false, 450), (false, true, 3_000),
+        ]
+        forEachCase(cases) { isHeard, declaresPeers, milliseconds in
+            let (start, end) = (DeclaredScene.now, DeclaredScene.now + .milliseconds(milliseconds))
+            let due = objections.checkStart(isHeard: isHeard, declaresPeers: declaresPeers, now: start)
+            XCTAssertEqual(objections.abstains, (end > start))
+            XCTAssertEqual(due, (end > start ? end : .never))
+            _ = objections.checkStart(isHeard: isHeard, declaresPeers: declaresPeers, now: end)
+            XCTAssertFalse(objections.abstains)
+        }
     }
 
-    @Test mutating func oneMemberSuspendsTheProcessThatItNames() throws {
+    func testOneMemberSuspendsTheProcessThatItNames() throws {
         let results = [try isSuspended(by: scene["b"], against: Incarnation(7)), try isSuspended(by: scene["b"])]
-        #expect(
-            results == [false, true] && objections.current?.problem.cause.hasPrefix("node 2 at b has seen") == true)
+        XCTAssertEqual(results, [false, true])
+        XCTAssertEqual(objections.current?.problem.cause.hasPrefix("node 2 at b has seen"), true)
     }
 
-    @Test mutating func senderNeedNotBeInTheOldMembership() throws {
+    func testSenderNeedNotBeInTheOldMembership() throws {
         scene = DeclaredScene(list: "a", voters: "a")
         let result = try isSuspended(by: stranger)
-        #expect(result)
+        XCTAssertTrue(result)
     }
 
-    @Test(arguments: [true, false]) mutating func removedNodeStopsNothing(knowsRemoval: Bool) throws {
-        let members = scene.membership.members.filter { $0.peerAddress != "c" }
-        let later = try #require(
-            Membership(
-                clusterID: DeclaredScene.cluster, members: members, voters: members.map(\.id), highestID: NodeID(3)))
-        if knowsRemoval { scene.membership = later } else { scene["b"]?.membership = later }
-        let result = try isSuspended(by: scene["c"])
-        #expect(!result)
+    func testRemovedNodeStopsNothing() {
+        forEachCase([true, false]) { knowsRemoval in
+            let members = scene.membership.members.filter { $0.peerAddress != "c" }
+            let later = try XCTUnwrap(
+                Membership(
+                    clusterID: DeclaredScene.cluster, members: members, voters: members.map(\.id), highestID: NodeID(3))
+            )
+            if knowsRemoval { scene.membership = later } else { scene["b"]?.membership = later }
+            let result = try isSuspended(by: scene["c"])
+            XCTAssertFalse(result)
+        }
     }
 
-    @Test mutating func removedNodeCannotObjectUnderAnotherID() throws {
+    func testRemovedNodeCannotObjectUnderAnotherID() throws {
         var impostor = stranger
         let asNewMember = try isSuspended(by: impostor)
-        impostor?.identity = try #require(scene["b"]?.identity)
+        impostor?.identity = try XCTUnwrap(scene["b"]?.identity)
         let asMember = try isSuspended(by: impostor)
-        #expect(!asNewMember && !asMember)
+        XCTAssertFalse(asNewMember)
+        XCTAssertFalse(asMember)
     }
 
-    @Test mutating func removedNodeWithAnotherIDStopsNoBareMajority() throws {
+    func testRemovedNodeWithAnotherIDStopsNoBareMajority() throws {
         let members = scene.membership.members
-        scene.membership = try #require(
+        scene.membership = try XCTUnwrap(
             Membership(
                 clusterID: DeclaredScene.cluster, members: members, voters: members.map(\.id), highestID: NodeID(4)))
         scene["c"] = nil
@@ -83,11 +99,11 @@ struct ObjectionsTests {
         var impostor = stranger
         impostor?.identity.node = NodeID(99)
         let result = try isSuspended(by: impostor)
-        #expect(!result)
+        XCTAssertFalse(result)
     }
 
-    @Test mutating func successorSuspendsAStartingNodeWhileItGrantsAndTheOldClusterHasNoLeader() throws {
-        var successor = try #require(scene["b"])
+    func testSuccessorSuspendsAStartingNodeWhileItGrantsAndTheOldClusterHasNoLeader() throws {
+        var successor = try XCTUnwrap(scene["b"])
         successor.cluster = ClusterID(high: 9, low: 9)
         successor.membership?.predecessor = DeclaredScene.cluster
         var inQuarantine = successor
@@ -99,11 +115,11 @@ struct ObjectionsTests {
         for report in reports { results.append(try isSuspended(by: report, against: .unknown)) }
         scene["c"]?.hasLeader = true
         results.append(try isSuspended(by: successor, against: .unknown))
-        #expect(results == [true, false, true, false, true, false])
+        XCTAssertEqual(results, [true, false, true, false, true, false])
     }
 
-    @Test mutating func incompleteReportOfTheSuccessorEndsNoSuspension() throws {
-        var successor = try #require(scene["b"])
+    func testIncompleteReportOfTheSuccessorEndsNoSuspension() throws {
+        var successor = try XCTUnwrap(scene["b"])
         successor.cluster = ClusterID(high: 9, low: 9)
         successor.membership?.predecessor = DeclaredScene.cluster
         var (first, starting) = (successor, successor)
@@ -112,29 +128,30 @@ struct ObjectionsTests {
         scene["c"]?.hasLeader = false
         var results: [Bool] = []
         for report in [successor, first, starting] { results.append(try isSuspended(by: report, against: .unknown)) }
-        #expect(results == [true, true, true])
+        XCTAssertEqual(results, [true, true, true])
     }
 
-    @Test mutating func blockEndsASuspension() throws {
+    func testBlockEndsASuspension() throws {
         scene = DeclaredScene(list: "a", voters: "a")
         var sender = stranger
         sender?.peerAddress = "b:1"
         let before = try isSuspended(by: sender)
-        let identity = try #require(Identity(nodeAt: "b:1"))
+        let identity = try XCTUnwrap(Identity(nodeAt: "b:1"))
         _ = rights.setBlocked(identity.bytes.span.bytes, true)
         objections.update(reports: scene.others, context)
-        #expect(before && objections.current == nil)
+        XCTAssertTrue(before)
+        XCTAssertNil(objections.current)
     }
 
-    @Test mutating func rolledBackProcessCannotObject() throws {
-        objections.recordVerdict(on: try #require(scene["b"]?.process), isRolledBack: true)
+    func testRolledBackProcessCannotObject() throws {
+        objections.recordVerdict(on: try XCTUnwrap(scene["b"]?.process), isRolledBack: true)
         let result = try isSuspended(by: scene["b"])
-        #expect(!result)
+        XCTAssertFalse(result)
     }
 
-    @Test mutating func nodeOfAnotherClusterCannotObject() throws {
+    func testNodeOfAnotherClusterCannotObject() throws {
         scene["b"]?.cluster = ClusterID(high: 9, low: 9)
         let result = try isSuspended(by: scene["b"])
-        #expect(!result)
+        XCTAssertFalse(result)
     }
 }

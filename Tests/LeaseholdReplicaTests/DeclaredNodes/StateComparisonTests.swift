@@ -2,11 +2,12 @@ import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct StateComparisonTests {
+final class StateComparisonTests: XCTestCase {
     private static func checkpoint(_ digest: UInt64, at index: UInt64 = 7) -> StateCheckpoint {
         StateCheckpoint(index: LogIndex(index), wallTime: WallTime(index), digest: digest)
     }
@@ -30,42 +31,48 @@ struct StateComparisonTests {
             [Self.checkpoint(1)], of: NodeID(1), version: "1", reports: reports, membership: scene.membership)
     }
 
-    @Test(
-        arguments: [
+    func testOnlyAMajorityOfAllVotersOutvotesANode() {
+        let cases: [(digests: [UInt64], isOutvoted: Bool)] = [
             ([1, 1], false), ([2, 2], true), ([2, 1], false), ([2, 0], false), ([2, 3], false), ([2], false),
             ([2, 2, 0, 0], false), ([2, 2, 2, 1], true),
-        ] as [([UInt64], Bool)])
-    func onlyAMajorityOfAllVotersOutvotesANode(digests: [UInt64], isOutvoted: Bool) {
-        let comparison = compare(digests)
-        #expect((comparison.outvotedAt != nil) == isOutvoted)
-        #expect(comparison.differing.count == digests.count { $0 > 1 })
+        ]
+        forEachCase(cases) { digests, isOutvoted in
+            let comparison = compare(digests)
+            XCTAssertEqual((comparison.outvotedAt != nil), isOutvoted)
+            XCTAssertEqual(comparison.differing.count, digests.count { $0 > 1 })
+        }
     }
 
-    @Test func stateIsDisputedUnlessAMajorityConfirmsIt() {
-        #expect([[2, 0], [2, 3], [2, 1], [1, 0]].map { compare($0).isDisputed } == [true, true, false, false])
+    func testStateIsDisputedUnlessAMajorityConfirmsIt() {
+        XCTAssertEqual(
+            [[2, 0], [2, 3], [2, 1], [1, 0]].map { compare($0).isDisputed }, [true, true, false, false])
     }
 
-    @Test func learnersDoNotOutvote() { #expect(compare([1, 2, 2, 2], learners: 2).outvotedAt == nil) }
+    func testLearnersDoNotOutvote() {
+        XCTAssertNil(compare([1, 2, 2, 2], learners: 2).outvotedAt)
+    }
 
-    @Test func anotherVersionIsOnlyReported() {
+    func testAnotherVersionIsOnlyReported() {
         let comparison = compare([2, 2]) { $0.condition?.version = "2" }
-        #expect(comparison.outvotedAt == nil && comparison.differing == [NodeID(2), NodeID(3)])
+        XCTAssertNil(comparison.outvotedAt)
+        XCTAssertEqual(comparison.differing, [NodeID(2), NodeID(3)])
     }
 
-    @Test func onlyMembersAtTheSameEntryCount() {
+    func testOnlyMembersAtTheSameEntryCount() {
         let changes: [(inout NodeReport) -> Void] = [
             { $0.checkpoints = [Self.checkpoint(2, at: 8)] }, { $0.identity.incarnation = Incarnation(9) },
             { $0.peerAddress = "z" }, { $0.fault = .stateDiverged }, { $0.cluster = ClusterID(high: 9, low: 9) },
         ]
         for change in changes {
             let comparison = compare([2, 2], change)
-            #expect(comparison.outvotedAt == nil && comparison.differing == [NodeID(3)])
+            XCTAssertNil(comparison.outvotedAt)
+            XCTAssertEqual(comparison.differing, [NodeID(3)])
         }
     }
 
-    @Test func violatedInvariantIsLoggedOnceAndStaysAProblem() {
+    func testViolatedInvariantIsLoggedOnceAndStaysAProblem() {
         var (integrity, output) = (StateIntegrity(), TurnOutput())
         for violations in [[], ["first"], ["second"], []] { integrity.recordViolations(violations, &output) }
-        #expect(integrity.defect == "an invariant is violated: first")
+        XCTAssertEqual(integrity.defect, "an invariant is violated: first")
     }
 }

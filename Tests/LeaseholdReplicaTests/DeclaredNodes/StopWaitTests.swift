@@ -2,11 +2,12 @@ import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
-struct StopWaitTests {
+final class StopWaitTests: XCTestCase {
     private func verdict(
         _ scene: DeclaredScene, after time: Nanoseconds = .zero, lastRunningSequence: UInt64 = 9,
         damage: (inout VoterHealth) -> Void = { _ in }
@@ -21,32 +22,37 @@ struct StopWaitTests {
             health: health, scene.discovery, timeout: .seconds(3), now: DeclaredScene.now)
     }
 
-    @Test func exitNeedsAMajorityThatHasAnsweredSinceTheRequest() {
+    func testExitNeedsAMajorityThatHasAnsweredSinceTheRequest() {
         let scene = DeclaredScene(list: "abc", voters: "abc")
-        #expect(verdict(scene) == .safe)
-        #expect(verdict(scene, lastRunningSequence: 10) == .keepServing)
+        XCTAssertEqual(verdict(scene), .safe)
+        XCTAssertEqual(verdict(scene, lastRunningSequence: 10), .keepServing)
         var ahead = scene
         ahead["c"]?.newestMembershipIndex = LogIndex(9)
-        #expect(verdict(ahead) == .keepServing && verdict(ahead, after: .seconds(120)) == .expired)
+        XCTAssertEqual(verdict(ahead), .keepServing)
+        XCTAssertEqual(verdict(ahead, after: .seconds(120)), .expired)
     }
 
-    @Test func exitNeedsVotersThatStoreEntriesAndReachEachOther() {
+    func testExitNeedsVotersThatStoreEntriesAndReachEachOther() {
         let scene = DeclaredScene(list: "abc", voters: "abc")
-        #expect(verdict(scene) { $0.nodes[2].defect = .behind } == .keepServing)
-        #expect(verdict(scene) { $0.nodes[2].links = [scene.own.identity.node] } == .keepServing)
+        XCTAssertEqual(verdict(scene) { $0.nodes[2].defect = .behind }, .keepServing)
+        XCTAssertEqual(verdict(scene) { $0.nodes[2].links = [scene.own.identity.node] }, .keepServing)
     }
 
-    @Test(arguments: [("abc", StopWait.Verdict.keepServing), ("bac", .safe)])
-    func ofTwoStoppingVotersTheHigherIDExitsFirst(voters: String, expected: StopWait.Verdict) {
-        var scene = DeclaredScene(list: "abc", voters: voters)
-        scene["b"]?.stopStage = .waiting
-        #expect(verdict(scene) == expected)
+    func testOfTwoStoppingVotersTheHigherIDExitsFirst() {
+        let cases: [(voters: String, expected: StopWait.Verdict)] = [
+            ("abc", StopWait.Verdict.keepServing), ("bac", .safe),
+        ]
+        forEachCase(cases) { voters, expected in
+            var scene = DeclaredScene(list: "abc", voters: voters)
+            scene["b"]?.stopStage = .waiting
+            XCTAssertEqual(verdict(scene), expected)
+        }
     }
 
-    @Test func nodeWithoutAMajorityExitsAfterTheTimeOfAnElection() {
+    func testNodeWithoutAMajorityExitsAfterTheTimeOfAnElection() {
         var scene = DeclaredScene(list: "abc", voters: "abc")
         (scene.own.hasLeader, scene.others) = (false, [])
-        #expect(verdict(scene, after: .seconds(2)) == .keepServing)
-        #expect(verdict(scene, after: .seconds(3)) == .noMajority)
+        XCTAssertEqual(verdict(scene, after: .seconds(2)), .keepServing)
+        XCTAssertEqual(verdict(scene, after: .seconds(3)), .noMajority)
     }
 }

@@ -1,7 +1,7 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
 extension FrameSamples {
     private mutating func request(
@@ -42,7 +42,7 @@ extension FrameSamples {
         tag(at: Self.requestBody)
         let checks = [
             IdentityCheckRequest(.credential(try .sample(1)), needsRights: true),
-            IdentityCheckRequest(.certificate(try #require(Identity("client/a"))), needsRights: false),
+            IdentityCheckRequest(.certificate(try XCTUnwrap(Identity("client/a"))), needsRights: false),
         ]
         request(.checkIdentity, checks, { $0.encode(into: &$1) }, { try .init(decoding: $0) })
         request(

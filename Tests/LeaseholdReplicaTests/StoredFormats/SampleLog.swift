@@ -1,6 +1,6 @@
 import LeaseModel
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Raft
 
@@ -173,8 +173,8 @@ struct SampleLog {
             learners: [NodeID(4)])
         let single = Membership(
             clusterID: all.clusterID, members: [all.members[1]], voters: voters, highestID: NodeID(4))
-        directory.append(.membership, try #require(joint).payload(requestedBy: Self.administrator))
-        directory.append(.membership, try #require(single).encoded())
+        directory.append(.membership, try XCTUnwrap(joint).payload(requestedBy: Self.administrator))
+        directory.append(.membership, try XCTUnwrap(single).encoded())
     }
 }
 

@@ -5,7 +5,8 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseStateMachine
 @testable import LeaseholdJournal
@@ -13,91 +14,98 @@ import Testing
 private let versionToStore = ProcessInfo.processInfo.environment["STORE_FORMATS"]
 
 /// This build reads what each version has stored, and writes the same bytes as the newest.
-struct StoredFormatTests {
-    @Test func buildWritesTheNewestStoredBytes() throws {
+final class StoredFormatTests: XCTestCase {
+    func testBuildWritesTheNewestStoredBytes() throws {
         let written = try StoredFormats()
         if let versionToStore { try written.store(in: StoredFormats.root.appending(path: versionToStore)) }
         let stored = try StoredFormats.newest()
         let changed = Set(written.files.keys).union(stored.files.keys).filter { written.files[$0] != stored.files[$0] }
-        #expect(changed.isEmpty, "a format or a sample has changed: read Tests/StoredFormats/README.md")
+        assertEmpty(changed, "a format or a sample has changed: read Tests/StoredFormats/README.md")
     }
 
-    @Test func storedVersionIsNeverOverwritten() throws {
+    func testStoredVersionIsNeverOverwritten() throws {
         let (formats, folder) = (try StoredFormats.newest(), URL.temporaryDirectory.appending(path: "\(UUID())"))
         defer { try? FileManager.default.removeItem(at: folder) }
         try formats.store(in: folder)
-        #expect(throws: CocoaError.self) { try formats.store(in: folder) }
+        assertThrows(CocoaError.self) { try formats.store(in: folder) }
     }
 
     // MARK: Every version is understood
 
     /// Reports the first stored row that this build does not compute.
     private func expect(_ stored: [StoredFormats.Row], in computed: [StoredFormats.Row]) {
-        #expect(!stored.isEmpty)
+        XCTAssertFalse(stored.isEmpty)
         guard let row = stored.first(where: { !computed.contains($0) }) else { return }
-        Issue.record("stored: \(row); now: \(computed.filter { $0.name == row.name })")
+        XCTFail("stored: \(row); now: \(computed.filter { $0.name == row.name })")
     }
 
-    @Test(arguments: try StoredFormats.versions())
-    func logDirectoryAndBackupHaveTheStoredResults(version: String) throws {
-        let stored = try StoredFormats(version)
-        let replay = try stored.replay()
-        expect(try stored.rows("entries"), in: replay.rows)
-        var disk = try stored.disk("data")
-        let node = try StoppedNode(recoveredFrom: &disk, seed: 2)
-        #expect(node.warning == nil && node.uncommittedCount == 0)
-        for machine in [replay.machine, node.backup.machine, try stored.backup().machine] {
-            expect(try stored.rows("state"), in: StoredFormats.reads(of: machine))
-            #expect(machine.violations().isEmpty)
-        }
-    }
-
-    @Test(arguments: try StoredFormats.versions())
-    func nodeLeadsWithTheStoredDirectory(version: String) throws {
-        let own = DeclaredNode(peerAddress: "10.0.0.2:7501", clientAddress: "10.0.0.2:7401")
-        let node = try SingleNode(on: try StoredFormats(version).disk("data")) {
-            $0.declaration = Declaration(alone: own)
-        }
-        let (isLeader, lock) = (node.replica.isLeader, node.replica.machine.lease(named: "lock"))
-        #expect(isLeader && lock.waiterCount == 3)
-        #expect(lock.holders.map(\.value) == [Array("blue".utf8)])
-    }
-
-    @Test(arguments: try StoredFormats.versions())
-    func restoredDirectoryKeepsItsQuarantineAndMarkers(version: String) throws {
-        var disk = try StoredFormats(version).disk("restored")
-        let backup = try StoppedNode(recoveredFrom: &disk, seed: 2).backup
-        #expect(backup.quarantineRemaining == .seconds(86_400))
-        let clusters = [backup.membership.predecessor, try SeenCluster.read(on: &disk)]
-        #expect(clusters == [ScriptedDirectory.cluster, ScriptedDirectory.cluster])
-        let faults = try [1, 2, 3].map { try DirectoryFault.read(for: Incarnation($0), on: &disk) }
-        #expect(faults == [.rolledBack, .diverged, .stateDiverged])
-    }
-
-    @Test(arguments: try StoredFormats.versions())
-    func framesAreDecodedToTheirSamples(version: String) throws {
-        let samples = try FrameSamples().all
-        for row in try StoredFormats(version).rows("frames") {
-            guard let sample = samples.first(where: { $0.row.name == row.name }),
-                case .frame(_, _, row.bytes.count) = FrameParser.next(in: row.bytes.span.bytes),
-                (try? sample.matches(row.bytes)) == true
-            else {
-                Issue.record("\(row.name) is not understood")
-                continue
+    func testLogDirectoryAndBackupHaveTheStoredResults() throws {
+        forEachCase(try StoredFormats.versions()) { version in
+            let stored = try StoredFormats(version)
+            let replay = try stored.replay()
+            expect(try stored.rows("entries"), in: replay.rows)
+            var disk = try stored.disk("data")
+            let node = try StoppedNode(recoveredFrom: &disk, seed: 2)
+            XCTAssertNil(node.warning)
+            XCTAssertEqual(node.uncommittedCount, 0)
+            for machine in [replay.machine, node.backup.machine, try stored.backup().machine] {
+                expect(try stored.rows("state"), in: StoredFormats.reads(of: machine))
+                assertEmpty(machine.violations())
             }
         }
     }
 
-    @Test(arguments: try StoredFormats.versions())
-    func hashesHaveTheStoredValues(version: String) throws {
-        expect(try StoredFormats(version).rows("hashes"), in: StoredFormats.hashes())
+    func testNodeLeadsWithTheStoredDirectory() throws {
+        forEachCase(try StoredFormats.versions()) { version in
+            let own = DeclaredNode(peerAddress: "10.0.0.2:7501", clientAddress: "10.0.0.2:7401")
+            let node = try SingleNode(on: try StoredFormats(version).disk("data")) {
+                $0.declaration = Declaration(alone: own)
+            }
+            let (isLeader, lock) = (node.replica.isLeader, node.replica.machine.lease(named: "lock"))
+            XCTAssertTrue(isLeader)
+            XCTAssertEqual(lock.waiterCount, 3)
+            XCTAssertEqual(lock.holders.map(\.value), [Array("blue".utf8)])
+        }
+    }
+
+    func testRestoredDirectoryKeepsItsQuarantineAndMarkers() throws {
+        forEachCase(try StoredFormats.versions()) { version in
+            var disk = try StoredFormats(version).disk("restored")
+            let backup = try StoppedNode(recoveredFrom: &disk, seed: 2).backup
+            XCTAssertEqual(backup.quarantineRemaining, .seconds(86_400))
+            let clusters = [backup.membership.predecessor, try SeenCluster.read(on: &disk)]
+            XCTAssertEqual(clusters, [ScriptedDirectory.cluster, ScriptedDirectory.cluster])
+            let faults = try [1, 2, 3].map { try DirectoryFault.read(for: Incarnation($0), on: &disk) }
+            XCTAssertEqual(faults, [.rolledBack, .diverged, .stateDiverged])
+        }
+    }
+
+    func testFramesAreDecodedToTheirSamples() throws {
+        forEachCase(try StoredFormats.versions()) { version in
+            let samples = try FrameSamples().all
+            for row in try StoredFormats(version).rows("frames") {
+                guard let sample = samples.first(where: { $0.row.name == row.name }),
+                    case .frame(_, _, row.bytes.count) = FrameParser.next(in: row.bytes.span.bytes),
+                    (try? sample.matches(row.bytes)) == true
+                else {
+                    XCTFail("\(row.name) is not understood")
+                    continue
+                }
+            }
+        }
+    }
+
+    func testHashesHaveTheStoredValues() throws {
+        forEachCase(try StoredFormats.versions()) { version in
+            expect(try StoredFormats(version).rows("hashes"), in: StoredFormats.hashes())
+        }
     }
 
     // MARK: Every kind is stored, or refused
 
     private func expectAll<Kind: RawRepresentable<UInt8>>(_: Kind.Type, in stored: [UInt8]) {
         let missing = (0...UInt8.max).filter { Kind(rawValue: $0) != nil && !stored.contains($0) }
-        #expect(missing.isEmpty, "\(Kind.self) needs stored samples")
+        assertEmpty(missing, "\(Kind.self) needs stored samples")
     }
 
     /// Puts each value that no sample has at an offset. The decoder must refuse it.
@@ -105,15 +113,15 @@ struct StoredFormatTests {
         _ name: String, _ samples: [[UInt8]], at offset: Int, among values: [UInt8] = Array(0...255),
         isRefused: ([UInt8]) -> Bool
     ) throws {
-        var bytes = try #require(samples.first, "\(name)")
+        var bytes = try XCTUnwrap(samples.first, "\(name)")
         let accepted = Set(values).subtracting(samples.map { $0[offset] }).filter { value in
             bytes[offset] = value
             return !isRefused(bytes)
         }
-        #expect(accepted.isEmpty, "byte \(offset) of \(name): these values need a stored sample, or must be refused")
+        assertEmpty(accepted, "byte \(offset) of \(name): these values need a stored sample, or must be refused")
     }
 
-    @Test func everyKindOfRecordAndEntryIsStored() throws {
+    func testEveryKindOfRecordAndEntryIsStored() throws {
         let (records, entries) = try StoredFormats.newest().log()
         let kinds = records.map { record -> RecordKind in
             switch record {
@@ -137,7 +145,7 @@ struct StoredFormatTests {
     }
 
     /// A node that refused a newer command as malformed would diverge from the nodes that execute it.
-    @Test func everyKindOfCommandIsStoredOrStopsTheNode() throws {
+    func testEveryKindOfCommandIsStoredOrStopsTheNode() throws {
         func stopsTheNode(_ bytes: [UInt8]) -> Bool {
             var (machine, output) = (StateMachine(), ApplyOutput())
             let stamp = EntryStamp(index: LogIndex(1), logTime: .zero, wallTime: .zero)
@@ -152,13 +160,13 @@ struct StoredFormatTests {
         ]
         for (kind, offset, values) in fields {
             let samples = commands.filter { $0[1] == kind.rawValue }
-            let first = try #require(samples.first)
+            let first = try XCTUnwrap(samples.first)
             let start = first.count - Int(first[2]) - (try CommandView(first.span.bytes).content.byteCount)
             try expectOthersRefused("\(kind)", samples, at: start + offset, among: values, isRefused: stopsTheNode)
         }
     }
 
-    @Test func everyKindOfStateIsStored() throws {
+    func testEveryKindOfStateIsStored() throws {
         let content = try StoredFormats.newest().backup().snapshotContent()
         var (sections, items) = ([UInt8](), [UInt8]())
         var chunks = ByteReader(content.span.bytes)
@@ -177,7 +185,7 @@ struct StoredFormatTests {
         expectAll(SnapshotItemKind.self, in: items)
     }
 
-    @Test func everyKindOfFrameIsStoredOrRefused() throws {
+    func testEveryKindOfFrameIsStoredOrRefused() throws {
         let rows = try StoredFormats.newest().rows("frames")
         func frames(_ prefix: String) -> [[UInt8]] { rows.filter { $0.name.hasPrefix(prefix) }.map(\.bytes) }
         // The format, the kind, and two bytes of flags.
@@ -192,7 +200,7 @@ struct StoredFormatTests {
         expectAll(ResponseKind.self, in: frames("response-").map { $0[FrameSamples.responseBody - 1] })
         let samples = try FrameSamples()
         for (name, offset, refusal) in samples.tags {
-            let sample = try #require(samples.all.first { $0.row.name == "\(name)/0" })
+            let sample = try XCTUnwrap(samples.all.first { $0.row.name == "\(name)/0" })
             try expectOthersRefused(name, frames("\(name)/"), at: offset) { bytes in
                 do { _ = try sample.matches(bytes) } catch { return error as? ByteDecodingError == refusal }
                 return false

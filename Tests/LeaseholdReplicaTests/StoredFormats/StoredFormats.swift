@@ -9,7 +9,7 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 /// The files of one version in `Tests/StoredFormats`, whose README describes them.
 struct StoredFormats {
@@ -37,7 +37,7 @@ struct StoredFormats {
             .sorted { $0.compare($1, options: .numeric) == .orderedAscending }
     }
 
-    static func newest() throws -> StoredFormats { try StoredFormats(try #require(try versions().last)) }
+    static func newest() throws -> StoredFormats { try StoredFormats(try XCTUnwrap(try versions().last)) }
 
     init(_ version: String) throws {
         let folder = Self.root.appending(path: version)
@@ -83,7 +83,7 @@ struct StoredFormats {
     // MARK: Reading
 
     func rows(_ name: String) throws -> [Row] {
-        try #require(files["\(name).txt"]).split(separator: UInt8(ascii: "\n")).map { line in
+        try XCTUnwrap(files["\(name).txt"]).split(separator: UInt8(ascii: "\n")).map { line in
             let words = line.split(separator: UInt8(ascii: " "))
             let digits = words[1].compactMap { hexadecimalDigit($0) }
             return Row(String(decoding: words[0], as: UTF8.self)) { bytes in
@@ -94,7 +94,7 @@ struct StoredFormats {
         }
     }
 
-    func backup() throws -> Backup { try Backup(file: try #require(files["backup"])) }
+    func backup() throws -> Backup { try Backup(file: try XCTUnwrap(files["backup"])) }
 
     func disk(_ folder: String) throws -> SimulatedDisk {
         var disk = SimulatedDisk()

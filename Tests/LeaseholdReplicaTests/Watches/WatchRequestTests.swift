@@ -2,12 +2,13 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// Watch requests of a client.
-struct WatchRequestTests {
+final class WatchRequestTests: XCTestCase {
     private func body(_ scope: WatchScope, after position: EventPosition? = nil) -> [UInt8] {
         var bytes: [UInt8] = []
         WatchRequest.encode(scope, after: position, into: &bytes)
@@ -25,29 +26,29 @@ struct WatchRequestTests {
             case .events(let received): try received.forEach(after: .zero) { events.append($0) }
             case .progress(let message): progress.append(message)
             case .compacted: ended += 1
-            case .granted, .warning: Issue.record("no claim was waiting")
+            case .granted, .warning: XCTFail("no claim was waiting")
             }
         }
         node.otherFrames.removeAll()
         return (events, progress, ended)
     }
 
-    @Test func newWatchGetsLaterEvents() throws {
+    func testNewWatchGetsLaterEvents() throws {
         var node = try SingleNode()
         _ = try node.acquire("jobs/before", sequence: 1)
         let response = try node.request(.watch, body(.prefix("jobs/")))
-        let watching = try #require(response)
-        #expect(watching.header.kind == .watchStarted)
+        let watching = try XCTUnwrap(response)
+        XCTAssertEqual(watching.header.kind, .watchStarted)
         let position = try WatchStartedResponse(decoding: watching.body.span.bytes).position
-        #expect(position == .end(of: node.replica.appliedIndex))
+        XCTAssertEqual(position, .end(of: node.replica.appliedIndex))
         _ = try node.acquire("jobs/after", sequence: 2)
         _ = try node.acquire("other", sequence: 3)
         node.time += 10_000_000
         node.runTurn()
-        #expect(try receivedPushes(&node).events.map(\.name) == ["jobs/after"])
+        XCTAssertEqual(try receivedPushes(&node).events.map(\.name), ["jobs/after"])
     }
 
-    @Test func progressIsSentOncePerSecond() throws {
+    func testProgressIsSentOncePerSecond() throws {
         var node = try SingleNode()
         _ = try node.request(.watch, body(.name("jobs/a")))
         _ = try receivedPushes(&node)
@@ -56,12 +57,12 @@ struct WatchRequestTests {
             node.runTurn()
         }
         let progress = try receivedPushes(&node).progress
-        #expect((4...5).contains(progress.count))
-        #expect(progress.allSatisfy { $0.through == .end(of: $0.applied) && $0.staleness < .seconds(1) })
+        assertContains((4...5), progress.count)
+        assertAll(progress) { $0.through == .end(of: $0.applied) && $0.staleness < .seconds(1) }
     }
 
     /// Events from before a restart are restored from the log.
-    @Test func watchResumesAfterARestart() throws {
+    func testWatchResumesAfterARestart() throws {
         var node = try SingleNode()
         _ = try node.acquire("jobs/a", sequence: 1)
         let seen = EventPosition.end(of: node.replica.appliedIndex)
@@ -74,19 +75,21 @@ struct WatchRequestTests {
         _ = try again.request(.watch, body(.prefix("jobs/"), after: seen))
         again.time += 10_000_000
         again.runTurn()
-        #expect(try receivedPushes(&again).events.first?.name == "jobs/b")
+        XCTAssertEqual(try receivedPushes(&again).events.first?.name, "jobs/b")
     }
 
-    @Test func trap54_compactedPositionIsReported() throws {
+    func testTrap54_compactedPositionIsReported() throws {
         var node = try SingleNode { $0.eventLogBytes = 0 }
         for sequence in 1...400 as ClosedRange<UInt64> { _ = try node.acquire("jobs/\(sequence)", sequence: sequence) }
         _ = try node.request(.watch, body(.prefix("jobs/"), after: .end(of: LogIndex(3))))
         let received = try receivedPushes(&node)
-        #expect(received.ended == 1 && received.events.isEmpty && node.replica.watchCount == 0)
+        XCTAssertEqual(received.ended, 1)
+        assertEmpty(received.events)
+        XCTAssertEqual(node.replica.watchCount, 0)
     }
 
     /// One entry can end more claims than the event log has room for.
-    @Test func entryLargerThanTheEventLogIsReportedAsCompacted() throws {
+    func testEntryLargerThanTheEventLogIsReportedAsCompacted() throws {
         var node = try SingleNode { $0.eventLogBytes = 0 }
         for sequence in 1...9 as ClosedRange<UInt64> {
             _ = try node.acquire("jobs/\(sequence)", ttl: .seconds(1), sequence: sequence)
@@ -97,22 +100,23 @@ struct WatchRequestTests {
             node.time += 100_000_000
             node.runTurn()
         }
-        #expect(node.replica.machine.claimCount == 0)
+        XCTAssertEqual(node.replica.machine.claimCount, 0)
         let received = try receivedPushes(&node)
-        #expect(received.ended == 1 || received.events.count == 9)
+        XCTAssertTrue(received.ended == 1 || received.events.count == 9)
     }
 
-    @Test func invalidAndExcessWatchesAreRefused() throws {
+    func testInvalidAndExcessWatchesAreRefused() throws {
         var node = try SingleNode()
         let withoutName = try node.request(.watch, body(.name("")))
-        #expect(withoutName?.header.kind == .invalidRequest)
+        XCTAssertEqual(withoutName?.header.kind, .invalidRequest)
         let malformed = try node.request(.watch, [9, 9])
-        #expect(malformed?.header.kind == .refused)
+        XCTAssertEqual(malformed?.header.kind, .refused)
         for _ in 0..<ReplicaLimits.watchesPerConnection { _ = try node.request(.watch, body(.prefix("a"))) }
         let response = try node.request(.watch, body(.prefix("a")))
-        let refused = try #require(response)
-        #expect(try Refusal(decoding: refused.body.span.bytes).code == .overloaded)
+        let refused = try XCTUnwrap(response)
+        XCTAssertEqual(try Refusal(decoding: refused.body.span.bytes).code, .overloaded)
         node.replica.closed(node.client, now: node.now)
-        #expect(node.replica.watchCount == 0 && node.replica.watches.watchers.topics.allSatisfy(\.watches.isEmpty))
+        XCTAssertEqual(node.replica.watchCount, 0)
+        XCTAssertTrue(node.replica.watches.watchers.topics.allSatisfy(\.watches.isEmpty))
     }
 }

@@ -2,7 +2,7 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
 @testable import LeaseholdReplica
 
@@ -98,7 +98,7 @@ struct WatchTestBench {
         time += milliseconds * 1_000_000
         var output = TurnOutput()
         watches.deliver(applied: machine.appliedIndex, staleness: .zero, now: now, into: &output)
-        #expect(watches.violations() == [])
+        XCTAssertEqual(watches.violations(), [])
         for effect in output.effects {
             guard case .send(let connection, let range) = effect else { continue }
             frames += 1
@@ -111,19 +111,19 @@ struct WatchTestBench {
 
     private mutating func deliver(_ frame: [UInt8], over connection: ConnectionID) throws {
         guard case .frame(_, let range, frame.count) = FrameParser.next(in: frame.span.bytes) else {
-            Issue.record("the node sent an invalid frame")
+            XCTFail("the node sent an invalid frame")
             return
         }
         let body = Array(frame[range])
         switch try ServerPush(decoding: body.span.bytes) {
-        case .granted, .warning: Issue.record("no claim was waiting")
+        case .granted, .warning: XCTFail("no claim was waiting")
         case .compacted(let correlation, let floor):
             endedWatches += 1
             arrived[connection.slot, default: 0] += UInt64(frame.count)
-            let index = try #require(clients.firstIndex { $0.correlation == correlation })
+            let index = try XCTUnwrap(clients.firstIndex { $0.correlation == correlation })
             let client = clients.remove(at: index)
-            #expect(
-                client.position < floor, "a watch ended at \(client.position), although events after \(floor) are kept")
+            XCTAssertLessThan(
+                client.position, floor, "a watch ended at \(client.position), although events after \(floor) are kept")
         case .progress(let progress):
             for index in clients.indices where clients[index].connection == connection {
                 move(index, to: progress.through, with: [])
@@ -151,7 +151,7 @@ struct WatchTestBench {
             $0.position > client.position && $0.position <= position && client.scope.covers($0.name)
         }
         if found != expected {
-            Issue.record(
+            XCTFail(
                 "\(client.scope) at \(client.position) received \(found.count) events up to \(position) of \(expected.count)"
             )
         }

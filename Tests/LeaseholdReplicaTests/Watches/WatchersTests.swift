@@ -2,12 +2,13 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdReplica
 
 /// Delivery of events. Each client checks every frame against a complete history.
-struct WatchersTests {
+final class WatchersTests: XCTestCase {
     private static let scopes: [WatchScope] = [
         .prefix(""), .prefix("a/"), .prefix("a/1"), .prefix("b/"), .name("a/1"), .name("b/2"), .name("nobody's"),
     ]
@@ -38,28 +39,30 @@ struct WatchersTests {
         } while bench.watches.watchers.hasPendingEvents && turns < 50_000
         // Long enough for the next progress message of each client.
         for _ in 0..<2_000 { try bench.turn() }
-        #expect(!bench.watches.watchers.hasPendingEvents)
-        #expect(bench.clients.allSatisfy { $0.position == .end(of: bench.machine.appliedIndex) })
-        #expect(bench.watches.watchers.count == bench.clients.count)
+        XCTAssertFalse(bench.watches.watchers.hasPendingEvents)
+        assertAll(bench.clients) { $0.position == .end(of: bench.machine.appliedIndex) }
+        XCTAssertEqual(bench.watches.watchers.count, bench.clients.count)
     }
 
     /// The event log has room for few events.
-    @Test(arguments: [1, 2] as [UInt64])
-    func trap54_noEventIsLostWhenTheLogIsCompacted(seed: UInt64) throws {
-        var bench = WatchTestBench(bytes: 2 * WatchedEvent.maxBytes + 2_000, window: 2_048)
-        try watchAtRandom(&bench, seed: seed)
-        #expect(bench.receivedEvents > 300)
-        #expect(bench.endedWatches > 0)
+    func testTrap54_noEventIsLostWhenTheLogIsCompacted() {
+        forEachCase([1, 2] as [UInt64]) { seed in
+            var bench = WatchTestBench(bytes: 2 * WatchedEvent.maxBytes + 2_000, window: 2_048)
+            try watchAtRandom(&bench, seed: seed)
+            XCTAssertGreaterThan(bench.receivedEvents, 300)
+            XCTAssertGreaterThan(bench.endedWatches, 0)
+        }
     }
 
-    @Test(arguments: [1, 3, 10, 40])
-    func noEventIsLostWithSmallScanLimits(scans: Int) throws {
-        var bench = WatchTestBench(bytes: 2 * WatchedEvent.maxBytes + 20_000, window: 2_048, scansPerTurn: scans)
-        try watchAtRandom(&bench, steps: 1_500, seed: UInt64(scans))
-        #expect(bench.receivedEvents > 20)
+    func testNoEventIsLostWithSmallScanLimits() {
+        forEachCase([1, 3, 10, 40]) { scans in
+            var bench = WatchTestBench(bytes: 2 * WatchedEvent.maxBytes + 20_000, window: 2_048, scansPerTurn: scans)
+            try watchAtRandom(&bench, steps: 1_500, seed: UInt64(scans))
+            XCTAssertGreaterThan(bench.receivedEvents, 20)
+        }
     }
 
-    @Test func longLogIsScannedOverSeveralTurns() throws {
+    func testLongLogIsScannedOverSeveralTurns() throws {
         var bench = WatchTestBench(bytes: 4 << 20, window: 192 << 10, scansPerTurn: 100)
         try bench.watch(.name("a"), over: 0)
         try bench.applyRandomCommand("a")
@@ -71,11 +74,13 @@ struct WatchersTests {
             try bench.turn()
             maxScanned = max(maxScanned, bench.watches.watchers.scannedCount)
         }
-        #expect(bench.receivedEvents == 2 && bench.frames == 2 && !bench.watches.watchers.hasPendingEvents)
-        #expect((100...110).contains(maxScanned), "a turn examined \(maxScanned) events")
+        XCTAssertEqual(bench.receivedEvents, 2)
+        XCTAssertEqual(bench.frames, 2)
+        XCTAssertFalse(bench.watches.watchers.hasPendingEvents)
+        assertContains((100...110), maxScanned, "a turn examined \(maxScanned) events")
     }
 
-    @Test func slowReadersOfManyTopicsCostLittle() throws {
+    func testSlowReadersOfManyTopicsCostLittle() throws {
         // With an empty window, nothing may be sent.
         var bench = WatchTestBench(bytes: 4 << 20, window: 0, scansPerTurn: 100)
         for number in 0..<2_000 { try bench.watch(.name("jobs/\(number)"), over: number % 10) }
@@ -86,25 +91,26 @@ struct WatchersTests {
             maxScanned = max(maxScanned, bench.watches.watchers.scannedCount)
             totalScanned += bench.watches.watchers.scannedCount
         }
-        #expect(!bench.watches.watchers.hasPendingEvents && bench.frames == 0)
-        #expect(maxScanned <= 110, "a turn examined \(maxScanned) topics and watches")
+        XCTAssertFalse(bench.watches.watchers.hasPendingEvents)
+        XCTAssertEqual(bench.frames, 0)
+        XCTAssertLessThanOrEqual(maxScanned, 110, "a turn examined \(maxScanned) topics and watches")
         // Each topic and its watch are examined once, and no event is.
-        #expect(totalScanned == 4_000)
+        XCTAssertEqual(totalScanned, 4_000)
     }
 
-    @Test func watchesOfAPrefixShareAFrame() throws {
+    func testWatchesOfAPrefixShareAFrame() throws {
         var bench = WatchTestBench(bytes: 1 << 20, window: 192 << 10)
         for slot in 0..<1_000 { try bench.watch(.prefix("jobs/"), over: slot) }
         for number in 0..<100 { try bench.applyRandomCommand("jobs/\(number)") }
         var output = TurnOutput()
         bench.watches.deliver(applied: bench.machine.appliedIndex, staleness: .zero, now: bench.now, into: &output)
         // The frame is copied once per turn, and sent up to the limit of a turn.
-        #expect(output.effects.count == ReplicaLimits.watchSendsPerTurn)
-        #expect(output.bytes.count == bench.watches.watchers.frame.count)
-        #expect(bench.watches.deadline == bench.now, "the next turn measures the time of this one")
+        XCTAssertEqual(output.effects.count, ReplicaLimits.watchSendsPerTurn)
+        XCTAssertEqual(output.bytes.count, bench.watches.watchers.frame.count)
+        XCTAssertEqual(bench.watches.deadline, bench.now, "the next turn measures the time of this one")
     }
 
-    @Test func slowReaderMustResync() throws {
+    func testSlowReaderMustResync() throws {
         var bench = WatchTestBench(bytes: 20_000, window: 4_096)
         try bench.watch(.prefix(""), over: 0)
         try bench.watch(.prefix(""), over: 1)
@@ -113,13 +119,14 @@ struct WatchersTests {
             try bench.applyRandomCommand("jobs/\(number)")
             try bench.turn()
         }
-        #expect(bench.endedWatches == 1 && bench.clients.map(\.connection.slot) == [1])
-        #expect(bench.arrived[0] ?? 0 < 8_192)
-        #expect(bench.watches.log.byteCount <= 20_000)
+        XCTAssertEqual(bench.endedWatches, 1)
+        XCTAssertEqual(bench.clients.map(\.connection.slot), [1])
+        XCTAssertLessThan(bench.arrived[0] ?? 0, 8_192)
+        XCTAssertLessThanOrEqual(bench.watches.log.byteCount, 20_000)
     }
 
     /// The client has seen events on another node that this one has not applied yet. It does not need them again.
-    @Test func trap54_watchAheadOfTheNodeSurvivesCatchUp() throws {
+    func testTrap54_watchAheadOfTheNodeSurvivesCatchUp() throws {
         var other = WatchTestBench(bytes: 20_000, window: 1 << 20)
         let beginning = other.watches.log.floor
         while other.watches.log.floor == beginning { try other.applyRandomCommand("a/\(other.sequence)") }
@@ -135,29 +142,31 @@ struct WatchersTests {
                 if bench.sequence == 4 { for _ in 0..<10 { try bench.turn() } }
             }
             for _ in 0..<50 { try bench.turn() }
-            #expect(bench.endedWatches == (isAhead ? 0 : 1))
-            #expect(bench.receivedEvents == (isAhead ? Int(last.rawValue - position.rawValue) : 3))
+            XCTAssertEqual(bench.endedWatches, (isAhead ? 0 : 1))
+            XCTAssertEqual(bench.receivedEvents, (isAhead ? Int(last.rawValue - position.rawValue) : 3))
         }
     }
 
     /// Each acknowledgement makes room for few of the client's watches.
-    @Test func trap54_slowReaderGetsEventsOfAllItsWatches() throws {
+    func testTrap54_slowReaderGetsEventsOfAllItsWatches() throws {
         var bench = WatchTestBench(bytes: 40_000, window: 256)
         for name in ["a/", "b/", "c/", "d/", "e/", "f/"] { try bench.watch(.prefix(name), over: 0) }
         for round in 0..<300 {
             for name in ["a/", "b/", "c/", "d/", "e/", "f/"] { try bench.applyRandomCommand("\(name)\(round)") }
             try bench.turn()
         }
-        #expect(bench.endedWatches == 0 && bench.receivedEvents > 1_500, "\(bench.receivedEvents) of 1,800")
+        XCTAssertEqual(bench.endedWatches, 0, "\(bench.receivedEvents) of 1,800")
+        XCTAssertGreaterThan(bench.receivedEvents, 1_500, "\(bench.receivedEvents) of 1,800")
     }
 
-    @Test func installedSnapshotEndsWatchesBehindIt() throws {
+    func testInstalledSnapshotEndsWatchesBehindIt() throws {
         var bench = WatchTestBench(bytes: 1 << 20, window: 4_096)
         try bench.watch(.prefix(""), over: 0)
         try bench.watch(.prefix(""), over: 1, after: .end(of: LogIndex(900)))
         try bench.applyRandomCommand("a")
         bench.watches.reset(after: LogIndex(500))
         try bench.turn()
-        #expect(bench.endedWatches == 1 && bench.clients.map(\.connection.slot) == [1])
+        XCTAssertEqual(bench.endedWatches, 1)
+        XCTAssertEqual(bench.clients.map(\.connection.slot), [1])
     }
 }

@@ -1,16 +1,17 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
-import Testing
+import TestSupport
+import XCTest
 
 /// Leases with a limit on their renewal, which their work extends.
-struct BoundedRenewalTests {
+final class BoundedRenewalTests: XCTestCase {
     private func holding() throws -> (harness: ClientHarness, lease: LeaseHandle) {
         var harness = ClientHarness(endpoints: ["n1:7401"]) { $0.connectsEagerly = true }
         harness.turn()
         _ = harness.lead()
         let lease = try harness.holding(10, "jobs/10")
-        return (harness, try #require(lease))
+        return (harness, try XCTUnwrap(lease))
     }
 
     /// Runs for a time and confirms every renewal. Returns their number.
@@ -27,18 +28,18 @@ struct BoundedRenewalTests {
         return renewals
     }
 
-    @Test func trap52_leaseIsNotRenewedBeyondItsRenewalLimit() throws {
+    func testTrap52_leaseIsNotRenewedBeyondItsRenewalLimit() throws {
         var (harness, lease) = try holding()
         harness.core.limitRenewal(of: lease, until: harness.now + .seconds(8), now: harness.now)
         harness.turn()
         // Renewals are due after about 5 s, and after 10 s, which is beyond the limit.
-        #expect(pass(.seconds(12), &harness) == 1)
-        #expect(harness.losses(of: lease) == [])
-        #expect(pass(.seconds(60), &harness) == 0)
-        #expect(harness.losses(of: lease) == [.expiredLocally])
+        XCTAssertEqual(pass(.seconds(12), &harness), 1)
+        XCTAssertEqual(harness.losses(of: lease), [])
+        XCTAssertEqual(pass(.seconds(60), &harness), 0)
+        XCTAssertEqual(harness.losses(of: lease), [.expiredLocally])
     }
 
-    @Test func trap52_lateTurnDoesNotRenewBeyondTheLimit() throws {
+    func testTrap52_lateTurnDoesNotRenewBeyondTheLimit() throws {
         var (harness, lease) = try holding()
         harness.core.limitRenewal(of: lease, until: harness.now + .seconds(8), now: harness.now)
         harness.turn()
@@ -46,34 +47,34 @@ struct BoundedRenewalTests {
         harness.now = harness.now + .milliseconds(8_100)
         harness.turn()
         harness.turn()
-        #expect(harness.takeRequests().isEmpty)
-        #expect(harness.losses(of: lease) == [])
+        assertEmpty(harness.takeRequests())
+        XCTAssertEqual(harness.losses(of: lease), [])
         // The work was paused too, and continues.
         harness.core.limitRenewal(of: lease, until: harness.now + .seconds(8), now: harness.now)
         harness.turn()
         harness.turn()
-        #expect(harness.takeRequests().count == 1)
+        XCTAssertEqual(harness.takeRequests().count, 1)
     }
 
-    @Test func trap52_extendingTheLimitKeepsTheLease() throws {
+    func testTrap52_extendingTheLimitKeepsTheLease() throws {
         var (harness, lease) = try holding()
         for _ in 0..<30 {
             harness.core.limitRenewal(of: lease, until: harness.now + .seconds(8), now: harness.now)
             harness.turn()
             _ = pass(.seconds(4), &harness)
         }
-        #expect(harness.losses(of: lease) == [])
-        #expect(harness.core.isHeld(lease, at: harness.now))
+        XCTAssertEqual(harness.losses(of: lease), [])
+        XCTAssertTrue(harness.core.isHeld(lease, at: harness.now))
     }
 
-    @Test func overdueRenewalIsSentWhenTheLimitIsExtended() throws {
+    func testOverdueRenewalIsSentWhenTheLimitIsExtended() throws {
         var (harness, lease) = try holding()
         harness.core.limitRenewal(of: lease, until: harness.now, now: harness.now)
         harness.turn()
-        #expect(pass(.seconds(10), &harness) == 0)
+        XCTAssertEqual(pass(.seconds(10), &harness), 0)
         harness.core.limitRenewal(of: lease, until: harness.now + .seconds(60), now: harness.now)
         harness.turn()
         harness.turn()
-        #expect(harness.takeRequests().count == 1)
+        XCTAssertEqual(harness.takeRequests().count, 1)
     }
 }

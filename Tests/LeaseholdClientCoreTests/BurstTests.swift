@@ -2,10 +2,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// Many requests at once, after a start and after a failover.
-struct BurstTests {
+final class BurstTests: XCTestCase {
     private func ask(_ count: Int, valueBytes: Int, _ harness: inout ClientHarness) throws {
         for number in 0..<count {
             let value = [UInt8](repeating: 7, count: valueBytes)
@@ -17,19 +18,21 @@ struct BurstTests {
     }
 
     /// The driver closes a connection with too much queued output. So one turn must not send everything.
-    @Test func sendsAreSpreadOverSeveralTurns() throws {
+    func testSendsAreSpreadOverSeveralTurns() throws {
         var harness = ClientHarness()
         try ask(600, valueBytes: 4_096, &harness)
         _ = harness.lead()
         let first = harness.requests.count
-        #expect(first * 4_096 <= ClientLimits.sentBytesPerTurn && first > 200)
+        XCTAssertLessThanOrEqual(first * 4_096, ClientLimits.sentBytesPerTurn)
+        XCTAssertGreaterThan(first, 200)
         harness.run(.milliseconds(1))
-        #expect(harness.requests.count > first && harness.requests.count < 600)
+        XCTAssertGreaterThan(harness.requests.count, first)
+        XCTAssertLessThan(harness.requests.count, 600)
         harness.run(.milliseconds(9))
-        #expect(harness.requests.count == 600)
+        XCTAssertEqual(harness.requests.count, 600)
     }
 
-    @Test func firstRetryAfterALeaderChangeIsFree() throws {
+    func testFirstRetryAfterALeaderChangeIsFree() throws {
         var harness = ClientHarness()
         try ask(500, valueBytes: 0, &harness)
         let connection = harness.lead()
@@ -39,24 +42,24 @@ struct BurstTests {
         }
         harness.receive(connection, bytes)
         harness.run(.milliseconds(500))
-        #expect(harness.takeRequests().count == 500)
+        XCTAssertEqual(harness.takeRequests().count, 500)
     }
 
-    @Test func trap57_firstRetryAfterADisconnectionIsFree() throws {
+    func testTrap57_firstRetryAfterADisconnectionIsFree() throws {
         var harness = ClientHarness()
         try ask(500, valueBytes: 0, &harness)
         let connection = harness.lead()
-        #expect(harness.takeRequests().count == 500)
+        XCTAssertEqual(harness.takeRequests().count, 500)
         harness.core.closed(connection, now: harness.now)
         harness.run(.milliseconds(50))
         let other = harness.lead()
         harness.run(.milliseconds(500))
-        #expect(harness.takeRequests().count == 500, "though the budget holds a hundred retries")
+        XCTAssertEqual(harness.takeRequests().count, 500, "though the budget holds a hundred retries")
         // The second retry uses the budget.
         harness.core.closed(other, now: harness.now)
         harness.run(.milliseconds(50))
         _ = harness.lead()
         harness.run(.milliseconds(500))
-        #expect((100...110).contains(harness.takeRequests().count))
+        assertContains((100...110), harness.takeRequests().count)
     }
 }

@@ -3,7 +3,8 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// Three clients with random network faults and elections. Their three nodes share one state machine. The simulator
 /// tests clients with complete clusters.
@@ -353,20 +354,21 @@ private struct World {
     }
 }
 
-struct ChaosTests {
+final class ChaosTests: XCTestCase {
     #if DEBUG
     static let seeds = UInt64(1)...1
     #else
     static let seeds = UInt64(1)...30
     #endif
 
-    @Test(arguments: seeds)
-    func faultsNeverCompleteARequestTwiceOrGrantALeaseTwice(seed: UInt64) {
-        var world = World(seed: seed)
-        world.run()
-        #expect(world.failures.prefix(5) == [])
-        #expect(world.clients.reduce(0) { $0 + $1.completed } > 100)
-        #expect(world.clients.reduce(0) { $0 + $1.granted } > 20)
-        #expect(world.clients.contains { !$0.lost.isEmpty })
+    func testFaultsNeverCompleteARequestTwiceOrGrantALeaseTwice() {
+        forEachCase(Self.seeds) { seed in
+            var world = World(seed: seed)
+            world.run()
+            XCTAssertEqual(world.failures.prefix(5), [])
+            XCTAssertGreaterThan(world.clients.reduce(0) { $0 + $1.completed }, 100)
+            XCTAssertGreaterThan(world.clients.reduce(0) { $0 + $1.granted }, 20)
+            assertAny(world.clients) { !$0.lost.isEmpty }
+        }
     }
 }

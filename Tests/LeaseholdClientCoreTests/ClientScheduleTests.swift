@@ -1,9 +1,9 @@
 import LeaseholdBase
 import LeaseholdClientCore
-import Testing
+import XCTest
 
-struct ClientScheduleTests {
-    @Test func exactlyTheDueClientsGetATurn() {
+final class ClientScheduleTests: XCTestCase {
+    func testExactlyTheDueClientsGetATurn() {
         var (schedule, random) = (ClientSchedule(), RandomSource(seed: 1))
         var deadlines = [MonotonicTime](repeating: .zero, count: 50)
         for client in deadlines.indices { schedule.schedule(client) }
@@ -11,7 +11,7 @@ struct ClientScheduleTests {
             let (now, woken) = (MonotonicTime(UInt64(step)), random.integer(in: 0...49))
             let expected = deadlines.indices.filter { deadlines[$0] <= now || $0 == woken }
             schedule.schedule(woken)
-            #expect(schedule.deadline == .zero)
+            XCTAssertEqual(schedule.deadline, .zero)
             schedule.scheduleDue(now: now)
             var found: [Int] = []
             while let client = schedule.takeNext() {
@@ -19,7 +19,8 @@ struct ClientScheduleTests {
                 deadlines[client] = client % 7 == 0 ? .never : MonotonicTime(UInt64(step + random.integer(in: 1...40)))
                 schedule.setDeadline(deadlines[client], of: client)
             }
-            #expect(found.sorted() == expected && schedule.deadline == deadlines.min())
+            XCTAssertEqual(found.sorted(), expected)
+            XCTAssertEqual(schedule.deadline, deadlines.min())
         }
     }
 }

@@ -2,10 +2,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// Clients whose cluster was replaced by another one at the same addresses.
-struct ClusterChangeTests {
+final class ClusterChangeTests: XCTestCase {
     private static let other = ClusterID(high: 9, low: 9)
     private static let third = ClusterID(high: 5, low: 5)
 
@@ -70,7 +71,7 @@ struct ClusterChangeTests {
             harness.core.connected(dial, connection, now: harness.now)
             harness.turn()
             guard case .hello(let hello)? = harness.frames.last(where: { $0.connection == connection })?.frame else {
-                Issue.record("it does not answerDials")
+                XCTFail("it does not answerDials")
                 return
             }
             hellos.append(hello)
@@ -101,61 +102,71 @@ struct ClusterChangeTests {
             adjust(&$0)
         }
         world.run(.seconds(1))
-        #expect(world.harness.core.clusterID == ClientHarness.cluster)
+        XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
         world.nodes = then
         world.closeConnections()
         return world
     }
 
-    @Test func idleClientMovesToTheReplacementCluster() throws {
+    func testIdleClientMovesToTheReplacementCluster() throws {
         var world = client([.names(Self.other), .names(Self.other), .down])
         world.run(.seconds(9))
-        #expect(world.harness.core.clusterID == ClientHarness.cluster && world.harness.clusterChanges.isEmpty)
+        XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
+        assertEmpty(world.harness.clusterChanges)
         world.run(.seconds(4))
-        #expect(world.harness.core.clusterID == Self.other && world.harness.clusterChanges.count == 1)
-        #expect(world.harness.clusterChanges.allSatisfy(Self.isChange))
+        XCTAssertEqual(world.harness.core.clusterID, Self.other)
+        XCTAssertEqual(world.harness.clusterChanges.count, 1)
+        XCTAssertTrue(world.harness.clusterChanges.allSatisfy(Self.isChange))
         // The client works in the new cluster.
         _ = try world.harness.acquire()
         world.run(.milliseconds(10))
-        #expect(world.harness.takeRequests().last?.command != nil)
+        XCTAssertNotNil(world.harness.takeRequests().last?.command)
     }
 
-    @Test(arguments: [
-        [Node.names(other), .names(ClientHarness.cluster), .down], [.names(other), .names(third), .down],
-        [.names(other), .down, .down], [.succeeds(other), .names(ClientHarness.cluster), .down],
-        [.names(other), .names(third), .names(other)], [.down, .down, .down], [.uninitialized, .down, .uninitialized],
-    ])
-    func clusterChangeNeedsAgreementOfAllReachableNodes(nodes: [Node]) {
-        var world = client(nodes)
-        world.run(.seconds(120))
-        #expect(world.harness.core.clusterID == ClientHarness.cluster && world.harness.clusterChanges.isEmpty)
+    func testClusterChangeNeedsAgreementOfAllReachableNodes() {
+        let cases: [[Node]] = [
+            [Node.names(Self.other), .names(ClientHarness.cluster), .down],
+            [.names(Self.other), .names(Self.third), .down],
+            [.names(Self.other), .down, .down], [.succeeds(Self.other), .names(ClientHarness.cluster), .down],
+            [.names(Self.other), .names(Self.third), .names(Self.other)], [.down, .down, .down],
+            [.uninitialized, .down, .uninitialized],
+        ]
+        forEachCase(cases) { nodes in
+            var world = client(nodes)
+            world.run(.seconds(120))
+            XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
+            assertEmpty(world.harness.clusterChanges)
+        }
     }
 
     /// A node that waits to join belongs to no cluster. The error is the missing leader.
-    @Test(arguments: [
-        ([Node.uninitialized, .down, .down], .unreachable),
-        ([.uninitialized, .uninitialized, .uninitialized], .unreachable),
-        ([.names(other), .uninitialized, .down], ErrorCode.wrongCluster),
-    ])
-    func uninitializedNodeDoesNotNameAnotherCluster(nodes: [Node], reason: ErrorCode) throws {
-        var world = client(nodes)
-        _ = try world.harness.core.get(name: "a", timeout: .seconds(5), now: world.harness.now)
-        world.run(.seconds(6))
-        #expect(world.harness.results.map(\.result.unreachableCode) == [reason])
+    func testUninitializedNodeDoesNotNameAnotherCluster() {
+        let cases: [(nodes: [Node], reason: ErrorCode)] = [
+            ([Node.uninitialized, .down, .down], .unreachable),
+            ([.uninitialized, .uninitialized, .uninitialized], .unreachable),
+            ([.names(Self.other), .uninitialized, .down], ErrorCode.wrongCluster),
+        ]
+        forEachCase(cases) { nodes, reason in
+            var world = client(nodes)
+            _ = try world.harness.core.get(name: "a", timeout: .seconds(5), now: world.harness.now)
+            world.run(.seconds(6))
+            XCTAssertEqual(world.harness.results.map(\.result.unreachableCode), [reason])
+        }
     }
 
-    @Test func configuredClusterIsNeverReplaced() throws {
+    func testConfiguredClusterIsNeverReplaced() throws {
         var world = client([.succeeds(Self.other), .succeeds(Self.other), .succeeds(Self.other)]) {
             $0.clusterID = ClientHarness.cluster
         }
         _ = try world.harness.acquire(timeout: .seconds(60))
         world.run(.seconds(120))
-        #expect(world.harness.core.clusterID == ClientHarness.cluster && world.harness.clusterChanges.isEmpty)
-        #expect(world.hellos.allSatisfy { $0.cluster == ClientHarness.cluster })
-        #expect(world.harness.results.map(\.result.unreachableCode) == [.wrongCluster])
+        XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
+        assertEmpty(world.harness.clusterChanges)
+        assertAll(world.hellos) { $0.cluster == ClientHarness.cluster }
+        XCTAssertEqual(world.harness.results.map(\.result.unreachableCode), [.wrongCluster])
     }
 
-    @Test func contactWithTheOldClusterRestartsTheWait() {
+    func testContactWithTheOldClusterRestartsTheWait() {
         var world = client([.succeeds(Self.other), .down, .down])
         world.run(.seconds(8))
         world.nodes[1] = .names(ClientHarness.cluster)
@@ -163,61 +174,61 @@ struct ClusterChangeTests {
         world.nodes[1] = .down
         world.closeConnections()
         world.run(.seconds(8))
-        #expect(world.harness.core.clusterID == ClientHarness.cluster)
+        XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
         world.run(.seconds(5))
-        #expect(world.harness.core.clusterID == Self.other)
+        XCTAssertEqual(world.harness.core.clusterID, Self.other)
     }
 
-    @Test func clusterChangeWaitsForTheEndOfTheTenure() throws {
+    func testClusterChangeWaitsForTheEndOfTheTenure() throws {
         var world = client([.names(ClientHarness.cluster), .down, .down])
         world.run(.seconds(3))
         _ = try world.harness.acquire(ttl: .seconds(30))
         world.run(.milliseconds(1))
-        let request = try #require(world.harness.takeRequests().last)
+        let request = try XCTUnwrap(world.harness.takeRequests().last)
         world.harness.answer(
             request, .acquired(claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(30))))
         guard case .done(.acquired(let acquired))? = world.harness.results.last?.result else { return }
-        let lease = try #require(acquired.lease)
+        let lease = try XCTUnwrap(acquired.lease)
         world.nodes = [.names(Self.other), .names(Self.other), .names(Self.other)]
         world.closeConnections()
         while world.harness.now < acquired.heldUntil - .milliseconds(100) {
             world.run(.milliseconds(50))
-            #expect(
-                world.harness.core.isHeld(lease, at: world.harness.now)
-                    && world.harness.core.clusterID == ClientHarness.cluster)
+            XCTAssertTrue(world.harness.core.isHeld(lease, at: world.harness.now))
+            XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
         }
         // No renewal is sent to the other cluster.
-        #expect(world.harness.takeRequests().isEmpty)
+        assertEmpty(world.harness.takeRequests())
         world.run(.seconds(3))
-        #expect(world.harness.losses(of: lease) == [.expiredLocally] && world.harness.core.clusterID == Self.other)
-        #expect(world.harness.core.managedLeaseCount == 0)
+        XCTAssertEqual(world.harness.losses(of: lease), [.expiredLocally])
+        XCTAssertEqual(world.harness.core.clusterID, Self.other)
+        XCTAssertEqual(world.harness.core.managedLeaseCount, 0)
     }
 
     /// The caller renews these claims itself.
-    @Test func unmanagedClaimDelaysTheClusterChange() throws {
+    func testUnmanagedClaimDelaysTheClusterChange() throws {
         var world = client([.names(ClientHarness.cluster), .down, .down])
         world.run(.seconds(3))
         _ = try world.harness.acquire(ttl: .seconds(30), keep: false)
         world.run(.milliseconds(1))
-        let request = try #require(world.harness.takeRequests().last)
+        let request = try XCTUnwrap(world.harness.takeRequests().last)
         world.harness.answer(
             request, .acquired(claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(30))))
         world.nodes = [.names(Self.other), .names(Self.other), .names(Self.other)]
         world.closeConnections()
         world.run(.seconds(28))
-        #expect(world.harness.core.clusterID == ClientHarness.cluster)
+        XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
         world.run(.seconds(5))
-        #expect(world.harness.core.clusterID == Self.other)
+        XCTAssertEqual(world.harness.core.clusterID, Self.other)
     }
 
-    @Test func clusterChangeCompletesEarlierRequests() throws {
+    func testClusterChangeCompletesEarlierRequests() throws {
         var world = client([.names(ClientHarness.cluster), .down, .down])
         world.run(.seconds(3))
         let long = Nanoseconds.seconds(60)
         let now = world.harness.now
         // This request is sent, and its answer is lost.
         let lost = try world.harness.acquire("jobs/lost", timeout: long)
-        #expect(world.harness.takeRequests().count == 1)
+        XCTAssertEqual(world.harness.takeRequests().count, 1)
         world.nodes = [.names(Self.other), .names(Self.other), .names(Self.other)]
         world.closeConnections()
         // These requests are made when the old cluster no longer exists.
@@ -230,31 +241,35 @@ struct ClusterChangeTests {
         let settings = try world.harness.core.submit(.settings([]), timeout: long, now: now)
         let get = try world.harness.core.get(name: "jobs/c", timeout: long, now: now)
         world.run(.seconds(14))
-        #expect(world.harness.core.clusterID == Self.other)
+        XCTAssertEqual(world.harness.core.clusterID, Self.other)
         func result(_ request: RequestHandle) -> RequestResult? {
             world.harness.results.first { $0.request == request }?.result
         }
-        #expect(result(lost) == .unknown)
-        for request in [renew, release, update] { #expect(result(request) == .notDone(.declined(.ended(.restored)))) }
-        #expect(result(settings)?.unreachableCode == .wrongCluster)
+        XCTAssertEqual(result(lost), .unknown)
+        for request in [renew, release, update] {
+            XCTAssertEqual(result(request), .notDone(.declined(.ended(.restored))))
+        }
+        XCTAssertEqual(result(settings)?.unreachableCode, .wrongCluster)
         // The others continue, and no cancel of an old acquire is sent to the new cluster.
         let sent = world.harness.takeRequests()
-        #expect(result(acquire) == nil && result(get) == nil)
-        #expect(Set(sent.map(\.operation)) == [.command, .get])
+        XCTAssertNil(result(acquire))
+        XCTAssertNil(result(get))
+        XCTAssertEqual(Set(sent.map(\.operation)), [.command, .get])
         for request in sent {
             guard let command = request.command else { continue }
             guard let header = request.header, case .acquire(let wanted) = command else {
-                Issue.record("\(command)")
+                XCTFail("\(command)")
                 continue
             }
             // The request carries the log time of the new cluster.
-            #expect(wanted.name == "jobs/new" && header.newestSeen == LogTime(5_000))
+            XCTAssertEqual(wanted.name, "jobs/new")
+            XCTAssertEqual(header.newestSeen, LogTime(5_000))
         }
-        #expect(world.harness.core.requestsInFlight == 2)
+        XCTAssertEqual(world.harness.core.requestsInFlight, 2)
     }
 
     /// A late release names a claim of the old cluster.
-    @Test func tenureOfThePreviousClusterIsNotReleasedInTheNewOne() throws {
+    func testTenureOfThePreviousClusterIsNotReleasedInTheNewOne() throws {
         final class Held: ManagedTenure {
             let lease: LeaseHandle
             let details: HeldLease
@@ -268,30 +283,30 @@ struct ClusterChangeTests {
         world.run(.seconds(3))
         _ = try world.harness.acquire(ttl: .seconds(5))
         world.run(.milliseconds(1))
-        let request = try #require(world.harness.takeRequests().last)
+        let request = try XCTUnwrap(world.harness.takeRequests().last)
         world.harness.answer(
             request, .acquired(claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(5))))
         guard case .done(.acquired(let acquired))? = world.harness.results.last?.result, let lease = acquired.lease
         else {
-            Issue.record("not granted")
+            XCTFail("not granted")
             return
         }
-        let details = try #require(world.harness.core.lease(lease))
+        let details = try XCTUnwrap(world.harness.core.lease(lease))
         var tenures = TenureRegistry<Held>()
         let tenure = Held(lease, details)
-        #expect(tenures.add(tenure, isAbandoned: false, &world.harness.core, now: world.harness.now))
+        XCTAssertTrue(tenures.add(tenure, isAbandoned: false, &world.harness.core, now: world.harness.now))
         world.nodes = [.names(Self.other), .names(Self.other), .names(Self.other)]
         world.closeConnections()
         world.run(.seconds(20))
-        #expect(world.harness.core.clusterID == Self.other)
+        XCTAssertEqual(world.harness.core.clusterID, Self.other)
         let now = world.harness.now
-        #expect(throws: SubmissionError.invalid(.ended(.restored))) {
+        assertThrows(SubmissionError.invalid(.ended(.restored))) {
             _ = try tenures.release(tenure, timeout: nil, &world.harness.core, now: now)
         }
-        #expect(world.harness.core.requestsInFlight == 0)
+        XCTAssertEqual(world.harness.core.requestsInFlight, 0)
     }
 
-    @Test func idleClientStopsDialing() throws {
+    func testIdleClientStopsDialing() throws {
         var world = World([.names(ClientHarness.cluster), .names(ClientHarness.cluster), .names(ClientHarness.cluster)])
         _ = try world.harness.core.get(name: "a", timeout: .seconds(1), now: world.harness.now)
         world.run(.seconds(2))
@@ -299,14 +314,14 @@ struct ClusterChangeTests {
         world.closeConnections()
         _ = try world.harness.core.get(name: "a", timeout: .seconds(1), now: world.harness.now)
         world.run(.seconds(60))
-        #expect(world.harness.core.clusterID == ClientHarness.cluster)
+        XCTAssertEqual(world.harness.core.clusterID, ClientHarness.cluster)
         let before = world.hellos.count
         world.run(.seconds(60))
-        #expect(world.hellos.count == before)
+        XCTAssertEqual(world.hellos.count, before)
         // Now all nodes report the same cluster. The next request starts the move, although it times out itself.
         world.nodes[1] = .names(Self.other)
         _ = try world.harness.core.get(name: "a", timeout: .seconds(1), now: world.harness.now)
         world.run(.seconds(15))
-        #expect(world.harness.core.clusterID == Self.other)
+        XCTAssertEqual(world.harness.core.clusterID, Self.other)
     }
 }

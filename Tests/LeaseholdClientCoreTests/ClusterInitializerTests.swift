@@ -1,25 +1,27 @@
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import XCTest
 
-struct ClusterInitializerTests {
+final class ClusterInitializerTests: XCTestCase {
     private let cluster = ClusterID(high: 1, low: 1)
     private let ticket = InitializeRequest.Ticket(process: Incarnation(1), issuedAt: .zero)
 
-    @Test func runFollowsARedirectAndActsOnce() {
+    func testRunFollowsARedirectAndActsOnce() {
         var run = ClusterInitializer(endpoints: ["b"])
-        #expect(run.record([.redirect(clientAddress: "a")]) == nil)
-        #expect(run.record([.redirect(clientAddress: "a"), .confirm(ticket)]) == nil)
-        #expect(run.endpoints == ["b", "a"] && run.request.ticket == ticket)
+        XCTAssertNil(run.record([.redirect(clientAddress: "a")]))
+        XCTAssertNil(run.record([.redirect(clientAddress: "a"), .confirm(ticket)]))
+        XCTAssertEqual(run.endpoints, ["b", "a"])
+        XCTAssertEqual(run.request.ticket, ticket)
         for response in [InitializeResponse.founding(cluster), .confirm(ticket), .exists(cluster, isReady: false)] {
-            #expect(run.record([response]) == nil)
-            #expect(run.request.ticket == nil && run.outcomeAtTimeout == .unknown)
+            XCTAssertNil(run.record([response]))
+            XCTAssertNil(run.request.ticket)
+            XCTAssertEqual(run.outcomeAtTimeout, .unknown)
         }
-        #expect(run.record([.exists(cluster, isReady: true)]) == .founded(cluster))
+        XCTAssertEqual(run.record([.exists(cluster, isReady: true)]), .founded(cluster))
     }
 
-    @Test func anyEndpointCanPreventTheConfirmation() {
+    func testAnyEndpointCanPreventTheConfirmation() {
         let other = InitializeRequest.Ticket(process: Incarnation(2), issuedAt: .zero)
         let cases: [(InitializeResponse, ClusterInitializer.Outcome)] = [
             (.exists(cluster, isReady: false), .exists(cluster, isReady: false)),
@@ -27,24 +29,24 @@ struct ClusterInitializerTests {
         ]
         for (response, outcome) in cases {
             var run = ClusterInitializer(endpoints: ["a", "b"])
-            #expect(run.record([.confirm(ticket), response]) == outcome)
+            XCTAssertEqual(run.record([.confirm(ticket), response]), outcome)
         }
     }
 
-    @Test func outcomeIsUnknownOnlyAfterAnUnansweredTicket() {
+    func testOutcomeIsUnknownOnlyAfterAnUnansweredTicket() {
         var run = ClusterInitializer(endpoints: ["a"])
         for responses in [[], [InitializeResponse.confirm(ticket)], [.wait("b is down")]] { _ = run.record(responses) }
-        #expect(run.outcomeAtTimeout == .notFounded("b is down"))
+        XCTAssertEqual(run.outcomeAtTimeout, .notFounded("b is down"))
         for responses in [[InitializeResponse.confirm(ticket)], []] { _ = run.record(responses) }
-        #expect(run.outcomeAtTimeout == .unknown)
+        XCTAssertEqual(run.outcomeAtTimeout, .unknown)
     }
 
-    @Test func severalNodesAtOneNameFoundNothing() {
+    func testSeveralNodesAtOneNameFoundNothing() {
         let (one, other) = (InitializeResponder(name: "a", process: Incarnation(1)), Incarnation(2))
         var run = ClusterInitializer(endpoints: ["a"])
-        #expect(run.record([.wait("")], from: [one, one, InitializeResponder(name: "b", process: other)]) == nil)
-        #expect(
-            run.record([.confirm(ticket)], from: [one, InitializeResponder(name: "a", process: other)])
-                == .sharedName("a"))
+        XCTAssertNil(run.record([.wait("")], from: [one, one, InitializeResponder(name: "b", process: other)]))
+        XCTAssertEqual(
+            run.record([.confirm(ticket)], from: [one, InitializeResponder(name: "a", process: other)]),
+            .sharedName("a"))
     }
 }

@@ -2,22 +2,26 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct CopiedProcessTests {
-    @Test func acquireThatMeetsACopyOfItsProcessContinuesAsANewInstance() throws {
+final class CopiedProcessTests: XCTestCase {
+    func testAcquireThatMeetsACopyOfItsProcessContinuesAsANewInstance() throws {
         var harness = ClientHarness(endpoints: ["n1:7401"])
         _ = try harness.acquire()
-        #expect(harness.core.needsNonce)
+        XCTAssertTrue(harness.core.needsNonce)
         harness.core.setNonce(77)
         _ = harness.lead()
-        let first = try #require(harness.takeRequests().last)
+        let first = try XCTUnwrap(harness.takeRequests().last)
         harness.answer(first, .refused(.requestReused))
         harness.run(.milliseconds(200))
         _ = harness.lead()
-        let second = try #require(harness.takeRequests().last)
-        guard case .acquire(let acquire)? = second.command else { return #expect(second.command?.kind == .acquire) }
-        #expect(acquire.nonce == 77 && harness.results.isEmpty)
-        #expect(second.header?.request.instance != first.header?.request.instance)
+        let second = try XCTUnwrap(harness.takeRequests().last)
+        guard case .acquire(let acquire)? = second.command else {
+            return XCTAssertEqual(second.command?.kind, .acquire)
+        }
+        XCTAssertEqual(acquire.nonce, 77)
+        assertEmpty(harness.results)
+        XCTAssertNotEqual(second.header?.request.instance, first.header?.request.instance)
     }
 }

@@ -1,66 +1,69 @@
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// What a client names as the cause of failed renewals.
-struct EndpointFailureTests {
+final class EndpointFailureTests: XCTestCase {
     private var harness = ClientHarness { ($0.connectsEagerly, $0.beginsAtFirstEndpoint) = (true, true) }
 
-    init() throws {
+    override func setUpWithError() throws {
         _ = harness.lead()
         _ = try harness.holding()
     }
 
-    private mutating func nextRenewal() throws -> SentRequest {
+    private func nextRenewal() throws -> SentRequest {
         for _ in 0..<60 where harness.requests.isEmpty { harness.run(.milliseconds(100)) }
         let requests = harness.takeRequests()
-        return try #require(requests.last)
+        return try XCTUnwrap(requests.last)
     }
 
-    @Test mutating func answerOfANodeCountsUntilItIsUnreachableToo() throws {
+    func testAnswerOfANodeCountsUntilItIsUnreachableToo() throws {
         let renewal = try nextRenewal()
         harness.notLeader(renewal, nil)
-        let dial = try #require(harness.dials.last { $0.address != "n1:7401" })
+        let dial = try XCTUnwrap(harness.dials.last { $0.address != "n1:7401" })
         harness.core.dialFailed(dial.id, now: harness.now)
-        #expect(harness.core.lastFailure?.cause == .noLeader && harness.core.lastFailure?.address == "n1:7401")
+        XCTAssertEqual(harness.core.lastFailure?.cause, .noLeader)
+        XCTAssertEqual(harness.core.lastFailure?.address, "n1:7401")
         harness.core.closed(renewal.connection, now: harness.now)
-        #expect(harness.core.lastFailure?.cause == .closed)
+        XCTAssertEqual(harness.core.lastFailure?.cause, .closed)
     }
 
-    @Test mutating func refusalIsForgottenAfterASuccess() throws {
+    func testRefusalIsForgottenAfterASuccess() throws {
         var renewal = try nextRenewal()
         harness.refuse(renewal, Refusal(.overloaded, message: "the log is full"))
-        #expect(
-            harness.core.lastFailure?.cause == .unconfirmed && harness.core.lastFailure?.detail == "the log is full")
+        XCTAssertEqual(harness.core.lastFailure?.cause, .unconfirmed)
+        XCTAssertEqual(harness.core.lastFailure?.detail, "the log is full")
         renewal = try nextRenewal()
         harness.extend(renewal, tokens: [10], for: .seconds(15))
-        #expect(harness.core.lastFailure == nil)
+        XCTAssertNil(harness.core.lastFailure)
     }
 
-    @Test mutating func leaderThatAnswersOnlyPingsIsReachable() throws {
+    func testLeaderThatAnswersOnlyPingsIsReachable() throws {
         _ = try nextRenewal()
         harness.runAnsweringPings(.seconds(4))
-        #expect(harness.core.lastFailure?.cause == .unconfirmed && harness.core.lastFailure?.address == "n1:7401")
+        XCTAssertEqual(harness.core.lastFailure?.cause, .unconfirmed)
+        XCTAssertEqual(harness.core.lastFailure?.address, "n1:7401")
     }
 
-    @Test mutating func lateTurnAtTheEndOfAnOutageIsNoPause() {
+    func testLateTurnAtTheEndOfAnOutageIsNoPause() {
         harness.run(.seconds(13))
         harness.now = harness.now + .seconds(2)
         harness.turn()
-        #expect(harness.leaseChanges.last?.state == .lost(.expiredLocally))
+        XCTAssertEqual(harness.leaseChanges.last?.state, .lost(.expiredLocally))
     }
 }
 
 /// What a client reports when a node knows why it cannot serve.
-struct OutageReportTests {
+final class OutageReportTests: XCTestCase {
     private static let noMajority = LeaderHint(.noQuorum(reached: 1, voters: 3))
 
     /// Connects to the first node, which sends a hint. Nothing listens at the others, unless they are silent.
     private func run(_ hint: LeaderHint, areOthersSilent: Bool = false, _ harness: inout ClientHarness) throws {
         _ = try harness.acquire()
         let accepted = harness.accept("n1:7401")
-        let connection = try #require(accepted)
+        let connection = try XCTUnwrap(accepted)
         var bytes: [UInt8] = []
         ServerHello(cluster: ClientHarness.cluster, node: NodeID(1), logTime: .zero, leader: hint).encodeFrame(
             into: &bytes)
@@ -76,37 +79,44 @@ struct OutageReportTests {
         }
     }
 
-    @Test(arguments: [
-        (noMajority, ErrorCode.noQuorum, "majority"), (LeaderHint(.noCluster), .notReady, "leasehold init"),
-    ])
-    func answerOfOneNodeBeatsRefusedConnections(hint: LeaderHint, code: ErrorCode, words: String) throws {
-        var harness = ClientHarness { $0.beginsAtFirstEndpoint = true }
-        try run(hint, &harness)
-        #expect(harness.results.isEmpty, "the cluster may return within the timeout")
-        #expect(harness.core.outage?.code == code && harness.core.unreachableReason.message.contains(words))
+    func testAnswerOfOneNodeBeatsRefusedConnections() {
+        let cases: [(hint: LeaderHint, code: ErrorCode, words: String)] = [
+            (Self.noMajority, ErrorCode.noQuorum, "majority"), (LeaderHint(.noCluster), .notReady, "leasehold init"),
+        ]
+        forEachCase(cases) { hint, code, words in
+            var harness = ClientHarness { $0.beginsAtFirstEndpoint = true }
+            try run(hint, &harness)
+            assertEmpty(harness.results, "the cluster may return within the timeout")
+            XCTAssertEqual(harness.core.outage?.code, code)
+            assertContains(harness.core.unreachableReason.message, words)
+        }
     }
 
-    @Test(arguments: [(noMajority, false, true), (.none, false, false), (noMajority, true, false)])
-    func gatewayFailsAtOnceOnlyIfNoNodeMayLead(hint: LeaderHint, areOthersSilent: Bool, fails: Bool) throws {
-        var harness = ClientHarness { ($0.beginsAtFirstEndpoint, $0.failsDuringOutage) = (true, true) }
-        try run(hint, areOthersSilent: areOthersSilent, &harness)
-        #expect(harness.results.map(\.result.unreachableCode) == (fails ? [.noQuorum] : []))
+    func testGatewayFailsAtOnceOnlyIfNoNodeMayLead() {
+        let cases: [(hint: LeaderHint, areOthersSilent: Bool, fails: Bool)] = [
+            (Self.noMajority, false, true), (.none, false, false), (Self.noMajority, true, false),
+        ]
+        forEachCase(cases) { hint, areOthersSilent, fails in
+            var harness = ClientHarness { ($0.beginsAtFirstEndpoint, $0.failsDuringOutage) = (true, true) }
+            try run(hint, areOthersSilent: areOthersSilent, &harness)
+            XCTAssertEqual(harness.results.map(\.result.unreachableCode), (fails ? [.noQuorum] : []))
+        }
     }
 
-    @Test func silenceDiffersFromARefusedConnection() throws {
+    func testSilenceDiffersFromARefusedConnection() throws {
         var harness = ClientHarness(endpoints: ["n1:7401"])
         _ = try harness.acquire()
-        #expect(harness.core.unreachableReason.message.hasPrefix("n1:7401: no answer; "))
+        assertHasPrefix(harness.core.unreachableReason.message, "n1:7401: no answer; ")
         harness.core.dialFailed(
             harness.dials[0].id, EndpointFailure(.notListening, "connection refused"), now: harness.now)
-        #expect(harness.core.unreachableReason.message.hasPrefix("n1:7401: connection refused; "))
+        assertHasPrefix(harness.core.unreachableReason.message, "n1:7401: connection refused; ")
     }
 
-    @Test func lastingFailureIsLoggedEveryMinuteAndANewOneSooner() {
+    func testLastingFailureIsLoggedEveryMinuteAndANewOneSooner() {
         var throttle = FailureThrottle()
         let logged = (0..<150 as Range<Int64>).filter {
             throttle.allow($0 < 65 ? .unreachable : .noQuorum, now: .zero + .seconds($0))
         }
-        #expect(logged == [0, 60, 70, 130])
+        XCTAssertEqual(logged, [0, 60, 70, 130])
     }
 }

@@ -2,10 +2,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// Clients that do not reach the leader. Followers forward their requests.
-struct ForwardingTests {
+final class ForwardingTests: XCTestCase {
     /// A client with one address, connected to node 1, which follows node 2.
     private func follower(
         _ adjust: (inout ClientConfiguration) -> Void = { _ in }
@@ -16,7 +17,7 @@ struct ForwardingTests {
         }
         harness.turn()
         let accepted = harness.accept("n1:7401")
-        let connection = try #require(accepted)
+        let connection = try XCTUnwrap(accepted)
         harness.welcome(connection, node: 1, leader: 2)
         return (harness, connection)
     }
@@ -37,124 +38,132 @@ struct ForwardingTests {
         return failed
     }
 
-    @Test func requestToAFrozenLeaderIsRepeatedAtItsSuccessor() throws {
+    func testRequestToAFrozenLeaderIsRepeatedAtItsSuccessor() throws {
         var (harness, follower) = try follower { $0.prefersLeader = true }
         let accepted = harness.accept("n2:7402")
-        harness.welcome(try #require(accepted), node: 2, leader: 2)
+        harness.welcome(try XCTUnwrap(accepted), node: 2, leader: 2)
         _ = try harness.acquire()
-        let first = try #require(harness.takeRequests().first)
-        #expect(first.connection == accepted)
+        let first = try XCTUnwrap(harness.takeRequests().first)
+        XCTAssertEqual(first.connection, accepted)
         var notice: [UInt8] = []
         LeaderNotice(leader: ClientHarness.hint(1, 2)).encodeFrame(into: &notice)
         harness.receive(follower, notice)
         harness.run(.milliseconds(20))
-        #expect(harness.requests.map(\.connection) == [follower] && harness.requests.first?.body == first.body)
+        XCTAssertEqual(harness.requests.map(\.connection), [follower])
+        XCTAssertEqual(harness.requests.first?.body, first.body)
     }
 
-    @Test func followerForwardsWhenTheLeaderRefusesConnections() throws {
+    func testFollowerForwardsWhenTheLeaderRefusesConnections() throws {
         var (harness, connection) = try follower()
         _ = refuseDials(&harness, for: .milliseconds(50))
         _ = try harness.acquire()
-        let request = try #require(harness.takeRequests().first)
-        #expect(request.connection == connection && request.isForwardable)
+        let request = try XCTUnwrap(harness.takeRequests().first)
+        XCTAssertEqual(request.connection, connection)
+        XCTAssertTrue(request.isForwardable)
         harness.answer(request, .acquired(claim: ClaimID(7), .holding(token: FencingToken(7), validFor: .seconds(15))))
-        #expect(harness.results.count == 1 && harness.core.counts.forwarded == 1)
+        XCTAssertEqual(harness.results.count, 1)
+        XCTAssertEqual(harness.core.counts.forwarded, 1)
     }
 
-    @Test func readThatIsRedirectedToAnUnreachableLeaderIsForwardedWithoutBackoff() throws {
+    func testReadThatIsRedirectedToAnUnreachableLeaderIsForwardedWithoutBackoff() throws {
         var (harness, _) = try follower()
-        #expect(refuseDials(&harness, for: .milliseconds(1)) == 1)
+        XCTAssertEqual(refuseDials(&harness, for: .milliseconds(1)), 1)
         _ = try harness.core.getAssignment(AssignmentRequest(group: "orders"), wait: .zero, now: harness.now)
         harness.turn()
-        let request = try #require(harness.takeRequests().first)
-        #expect(!request.isForwardable)
+        let request = try XCTUnwrap(harness.takeRequests().first)
+        XCTAssertFalse(request.isForwardable)
         harness.notLeader(request, 2)
-        #expect(harness.takeRequests().map(\.isForwardable) == [true])
+        XCTAssertEqual(harness.takeRequests().map(\.isForwardable), [true])
     }
 
     /// A firewall drops packets silently. Requests wait for 100 ms, not for the dial timeout.
-    @Test func unresponsiveLeaderDelaysForwardingOnlyBriefly() throws {
+    func testUnresponsiveLeaderDelaysForwardingOnlyBriefly() throws {
         var (harness, connection) = try follower()
         _ = try harness.acquire()
-        #expect(harness.requests.isEmpty)
+        assertEmpty(harness.requests)
         harness.run(.milliseconds(110))
-        #expect(harness.requests.map(\.connection) == [connection])
-        #expect(harness.requests.map(\.isForwardable) == [true])
+        XCTAssertEqual(harness.requests.map(\.connection), [connection])
+        XCTAssertEqual(harness.requests.map(\.isForwardable), [true])
     }
 
-    @Test func directPathIsUsedAgainWhenItWorks() throws {
+    func testDirectPathIsUsedAgainWhenItWorks() throws {
         var (harness, connection) = try follower()
         _ = refuseDials(&harness, for: .milliseconds(300))
         _ = try harness.acquire("jobs/a")
-        #expect(harness.takeRequests().map(\.connection) == [connection])
+        XCTAssertEqual(harness.takeRequests().map(\.connection), [connection])
         // The leader is reachable again, and the next dial succeeds.
         let end = harness.now + .seconds(2)
         while !harness.dials.contains(where: { $0.address == "n2:7402" }), harness.now < end {
             harness.run(.milliseconds(10))
         }
         let accepted = harness.accept("n2:7402")
-        let leader = try #require(accepted)
+        let leader = try XCTUnwrap(accepted)
         harness.welcome(leader, node: 2, leader: 2)
         _ = harness.takeRequests()
         _ = try harness.acquire("jobs/b")
-        let request = try #require(harness.takeRequests().last)
-        #expect(request.connection == leader && !request.isForwardable)
+        let request = try XCTUnwrap(harness.takeRequests().last)
+        XCTAssertEqual(request.connection, leader)
+        XCTAssertFalse(request.isForwardable)
     }
 
-    @Test func directPathIsRetriedWithIncreasingPauses() throws {
+    func testDirectPathIsRetriedWithIncreasingPauses() throws {
         var (harness, _) = try follower()
         let early = refuseDials(&harness, for: .seconds(10))
         _ = refuseDials(&harness, for: .seconds(60))
         let late = refuseDials(&harness, for: .seconds(120))
-        #expect((4...12).contains(early) && (3...9).contains(late), "\(early) \(late)")
+        assertContains((4...12), early, "\(early) \(late)")
+        assertContains((3...9), late, "\(early) \(late)")
     }
 
     /// The follower has lost the leader, which may have executed the request.
-    @Test func trap25_forwardedAttemptWithoutAnAnswerIsNeverNotDone() throws {
+    func testTrap25_forwardedAttemptWithoutAnAnswerIsNeverNotDone() throws {
         var (harness, _) = try follower()
         _ = refuseDials(&harness, for: .milliseconds(50))
         let handle = try harness.acquire(timeout: .seconds(3))
-        let first = try #require(harness.takeRequests().first)
+        let first = try XCTUnwrap(harness.takeRequests().first)
         harness.answerAttemptUnknown(first, 2)
         _ = refuseDials(&harness, for: .milliseconds(300))
-        let second = try #require(harness.takeRequests().first)
+        let second = try XCTUnwrap(harness.takeRequests().first)
         // It is the same request. Each later answer resolves only its own attempt.
-        #expect(second.body == first.body && second.correlation != first.correlation)
+        XCTAssertEqual(second.body, first.body)
+        XCTAssertNotEqual(second.correlation, first.correlation)
         harness.notLeader(second, nil)
         _ = refuseDials(&harness, for: .seconds(4))
-        #expect(harness.results.first?.request == handle && harness.results.first?.result == .unknown)
+        XCTAssertEqual(harness.results.first?.request, handle)
+        XCTAssertEqual(harness.results.first?.result, .unknown)
     }
 
-    @Test func forwardedRefusalIsReportedAsNotDone() throws {
+    func testForwardedRefusalIsReportedAsNotDone() throws {
         var (harness, _) = try follower()
         _ = refuseDials(&harness, for: .milliseconds(50))
         _ = try harness.acquire(timeout: .seconds(1))
-        let request = try #require(harness.takeRequests().first)
+        let request = try XCTUnwrap(harness.takeRequests().first)
         harness.notLeader(request, nil)
         _ = refuseDials(&harness, for: .seconds(2))
-        #expect(harness.results.map(\.result.unreachableCode) == [.unreachable])
+        XCTAssertEqual(harness.results.map(\.result.unreachableCode), [.unreachable])
     }
 
     /// The follower and the leader may delay the request.
-    @Test func trap67_forwardedLeaseCountsFromTheClientsSendTime() throws {
+    func testTrap67_forwardedLeaseCountsFromTheClientsSendTime() throws {
         var (harness, _) = try follower()
         _ = refuseDials(&harness, for: .milliseconds(50))
         _ = try harness.acquire(ttl: .seconds(10))
-        let request = try #require(harness.takeRequests().first)
+        let request = try XCTUnwrap(harness.takeRequests().first)
         harness.run(.milliseconds(900))
         harness.answer(request, .acquired(claim: ClaimID(7), .holding(token: FencingToken(7), validFor: .seconds(10))))
         guard case .done(.acquired(let acquired)) = harness.results.first?.result else {
-            Issue.record("\(harness.results)")
+            XCTFail("\(harness.results)")
             return
         }
-        #expect(acquired.sentAt == request.sentAt && acquired.heldUntil <= request.sentAt + .seconds(10))
+        XCTAssertEqual(acquired.sentAt, request.sentAt)
+        XCTAssertLessThanOrEqual(acquired.heldUntil, request.sentAt + .seconds(10))
     }
 
     /// A firewall begins to drop the packets of an open connection to the leader.
-    @Test func leaseIsRenewedThroughAFollowerWhenTheLeaderIsUnresponsive() throws {
+    func testLeaseIsRenewedThroughAFollowerWhenTheLeaderIsUnresponsive() throws {
         var harness = ClientHarness { $0.connectsEagerly = true }
         let silent = harness.lead()
-        let lease = try #require(try harness.holding(ttl: .seconds(6)))
+        let lease = try XCTUnwrap(try harness.holding(ttl: .seconds(6)))
         let leader = harness.leader
         let end = harness.now + .seconds(30)
         while harness.now < end {
@@ -167,50 +176,52 @@ struct ForwardingTests {
                 }
                 let accepted = harness.accept(dial.address)
                 harness.dials.removeAll { $0.address == dial.address }
-                harness.welcome(try #require(accepted), node: node, leader: leader)
+                harness.welcome(try XCTUnwrap(accepted), node: node, leader: leader)
             }
             for ping in harness.takePings() where ping.0 != silent { harness.pong(ping, leader: leader) }
             for request in harness.takeRequests() where request.connection != silent {
-                #expect(request.isForwardable)
+                XCTAssertTrue(request.isForwardable)
                 harness.extend(request, tokens: [10], for: .seconds(6))
             }
             harness.run(.milliseconds(10))
         }
-        #expect(harness.losses(of: lease) == [] && harness.core.isHeld(lease, at: harness.now))
+        XCTAssertEqual(harness.losses(of: lease), [])
+        XCTAssertTrue(harness.core.isHeld(lease, at: harness.now))
     }
 
     /// Only a new connection lets a load balancer choose another node. Overload passes, so it keeps the connection.
-    @Test(arguments: [ErrorCode.notReady, .overloaded])
-    func singleAddressIsReconnectedWhenItsNodeIsNotReadyForAWatch(code: ErrorCode) throws {
-        var harness = ClientHarness(endpoints: ["balancer:7401"])
-        _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
-        harness.turn()
-        let accepted = harness.accept("balancer:7401")
-        let connection = try #require(accepted)
-        harness.welcome(connection, node: 1, leader: 2)
-        let requests = harness.takeRequests()
-        harness.refuse(try #require(requests.first { $0.operation == .watch }), Refusal(code))
-        #expect(harness.closed == (code == .notReady ? [connection] : []))
+    func testSingleAddressIsReconnectedWhenItsNodeIsNotReadyForAWatch() {
+        forEachCase([ErrorCode.notReady, .overloaded]) { (code: ErrorCode) in
+            var harness = ClientHarness(endpoints: ["balancer:7401"])
+            _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
+            harness.turn()
+            let accepted = harness.accept("balancer:7401")
+            let connection = try XCTUnwrap(accepted)
+            harness.welcome(connection, node: 1, leader: 2)
+            let requests = harness.takeRequests()
+            harness.refuse(try XCTUnwrap(requests.first { $0.operation == .watch }), Refusal(code))
+            XCTAssertEqual(harness.closed, (code == .notReady ? [connection] : []))
+        }
     }
 
     /// Otherwise a later timeout would be reported as `not_ready`.
-    @Test func notReadyIsForgottenWhenANodeAcceptsTheClient() throws {
+    func testNotReadyIsForgottenWhenANodeAcceptsTheClient() throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])
         _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
         harness.turn()
         var refusal: [UInt8] = []
         ConnectionErrorMessage(code: .notReady, message: "no leader").encodeFrame(into: &refusal)
         let refused = harness.accept("balancer:7401")
-        harness.receive(try #require(refused), refusal)
+        harness.receive(try XCTUnwrap(refused), refusal)
         harness.run(.milliseconds(500))
-        #expect(harness.core.lastFailure?.cause == .notReady)
+        XCTAssertEqual(harness.core.lastFailure?.cause, .notReady)
         let accepted = harness.accept("balancer:7401")
-        harness.welcome(try #require(accepted), node: 1, leader: 1)
-        #expect(harness.core.lastFailure?.cause != .notReady)
+        harness.welcome(try XCTUnwrap(accepted), node: 1, leader: 1)
+        XCTAssertNotEqual(harness.core.lastFailure?.cause, .notReady)
     }
 
     /// Each attempt costs the node a handshake, and an outage can be long.
-    @Test func watchAtANodeThatIsNotReadyIsRetriedWithBackoff() throws {
+    func testWatchAtANodeThatIsNotReadyIsRetriedWithBackoff() throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])
         _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
         var attempts = 0
@@ -224,15 +235,15 @@ struct ForwardingTests {
                 harness.refuse(request, Refusal(.notReady, retryAfter: .milliseconds(100)))
             }
         }
-        #expect((8...25).contains(attempts), "attempts in ten seconds")
+        assertContains((8...25), attempts, "attempts in ten seconds")
     }
 
     /// A load balancer may connect the client to a node that is isolated from the others.
-    @Test func singleAddressIsReconnectedWhenItsNodeCannotServe() throws {
+    func testSingleAddressIsReconnectedWhenItsNodeCannotServe() throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])
         _ = try harness.acquire(timeout: .seconds(20))
         let accepted = harness.accept("balancer:7401")
-        let first = try #require(accepted)
+        let first = try XCTUnwrap(accepted)
         harness.dials.removeAll()
         harness.welcome(first, node: 1, leader: nil)
         let end = harness.now + .seconds(2)
@@ -240,11 +251,11 @@ struct ForwardingTests {
             for ping in harness.takePings() { harness.pong(ping, leader: nil) }
             harness.run(.milliseconds(10))
         }
-        #expect(harness.closed == [first])
+        XCTAssertEqual(harness.closed, [first])
         let again = harness.accept("balancer:7401")
-        let second = try #require(again)
+        let second = try XCTUnwrap(again)
         harness.welcome(second, node: 3, leader: 2)
         _ = refuseDials(&harness, for: .milliseconds(100))
-        #expect(harness.takeRequests().map(\.connection) == [second])
+        XCTAssertEqual(harness.takeRequests().map(\.connection), [second])
     }
 }

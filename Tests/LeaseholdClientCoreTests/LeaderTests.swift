@@ -2,100 +2,105 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct LeaderTests {
+final class LeaderTests: XCTestCase {
     /// A client with a single configured address, so that the test knows which node is dialed first.
     private func alone(_ adjust: (inout ClientConfiguration) -> Void = { _ in }) -> ClientHarness {
         ClientHarness(endpoints: ["n1:7401"], adjust)
     }
 
-    @Test func followerRedirectsTheClientToTheLeader() throws {
+    func testFollowerRedirectsTheClientToTheLeader() throws {
         var harness = alone()
         _ = try harness.acquire()
         let follower = harness.accept("n1:7401")
-        harness.welcome(try #require(follower), node: 1, leader: 2)
-        #expect(harness.requests.isEmpty)
-        #expect(harness.dials.map(\.address) == ["n1:7401", "n2:7402"])
+        harness.welcome(try XCTUnwrap(follower), node: 1, leader: 2)
+        assertEmpty(harness.requests)
+        XCTAssertEqual(harness.dials.map(\.address), ["n1:7401", "n2:7402"])
         let leader = harness.accept("n2:7402")
-        harness.welcome(try #require(leader), node: 2, leader: 2)
-        #expect(harness.requests.map(\.connection) == [leader])
+        harness.welcome(try XCTUnwrap(leader), node: 2, leader: 2)
+        XCTAssertEqual(harness.requests.map(\.connection), [leader])
     }
 
     /// A driver that uses TLS refuses any other node.
-    @Test func redirectedClientExpectsTheNodeThatWasNamed() throws {
+    func testRedirectedClientExpectsTheNodeThatWasNamed() throws {
         var harness = alone()
         _ = try harness.acquire()
-        #expect(harness.core.expectedNode(of: try #require(harness.dials.last).id) == nil)
+        XCTAssertNil(harness.core.expectedNode(of: try XCTUnwrap(harness.dials.last).id))
         let follower = harness.accept("n1:7401")
-        harness.welcome(try #require(follower), node: 1, leader: 2)
-        #expect(harness.core.expectedNode(of: try #require(harness.dials.last).id) == NodeID(2))
+        harness.welcome(try XCTUnwrap(follower), node: 1, leader: 2)
+        XCTAssertEqual(harness.core.expectedNode(of: try XCTUnwrap(harness.dials.last).id), NodeID(2))
     }
 
-    @Test func addressOfTheUserAcceptsAnotherNodeAfterAFailure() throws {
+    func testAddressOfTheUserAcceptsAnotherNodeAfterAFailure() throws {
         var harness = ClientHarness(endpoints: ["n1:7401", "n2:7402"])
         _ = try harness.acquire()
         let isFirst = harness.dials.last?.address == "n1:7401"
         let follower = harness.accept(isFirst ? "n1:7401" : "n2:7402")
-        harness.welcome(try #require(follower), node: isFirst ? 1 : 2, leader: isFirst ? 2 : 1)
-        let directed = try #require(harness.dials.last)
-        #expect(harness.core.expectedNode(of: directed.id) == NodeID(isFirst ? 2 : 1))
+        harness.welcome(try XCTUnwrap(follower), node: isFirst ? 1 : 2, leader: isFirst ? 2 : 1)
+        let directed = try XCTUnwrap(harness.dials.last)
+        XCTAssertEqual(harness.core.expectedNode(of: directed.id), NodeID(isFirst ? 2 : 1))
         harness.core.dialFailed(directed.id, now: harness.now)
         while harness.dials.last?.id == directed.id { harness.run(.milliseconds(20)) }
-        #expect(harness.core.expectedNode(of: try #require(harness.dials.last).id) == nil)
+        XCTAssertNil(harness.core.expectedNode(of: try XCTUnwrap(harness.dials.last).id))
     }
 
-    @Test(arguments: [false, true]) func holderKeepsAConnectionToASecondNode(keepsSpare: Bool) throws {
-        var harness = ClientHarness { ($0.connectsEagerly, $0.keepsSpareConnection) = (true, keepsSpare) }
-        let leader = harness.lead()
-        #expect(harness.dials.count == 1, "there is no lease yet")
-        _ = try harness.holding()
-        /// Runs with a leader that answers, until there are so many dials or the longest delay has passed.
-        func run(untilDials count: Int) {
-            for _ in 0..<1_501 where harness.dials.count < count {
-                harness.runAnsweringPings(.milliseconds(20))
-                for request in harness.takeRequests() { harness.extend(request, tokens: [10], for: .seconds(15)) }
+    func testHolderKeepsAConnectionToASecondNode() {
+        forEachCase([false, true]) { keepsSpare in
+            var harness = ClientHarness { ($0.connectsEagerly, $0.keepsSpareConnection) = (true, keepsSpare) }
+            let leader = harness.lead()
+            XCTAssertEqual(harness.dials.count, 1, "there is no lease yet")
+            _ = try harness.holding()
+            /// Runs with a leader that answers, until there are so many dials or the longest delay has passed.
+            func run(untilDials count: Int) {
+                for _ in 0..<1_501 where harness.dials.count < count {
+                    harness.runAnsweringPings(.milliseconds(20))
+                    for request in harness.takeRequests() { harness.extend(request, tokens: [10], for: .seconds(15)) }
+                }
             }
+            run(untilDials: 2)
+            XCTAssertEqual(harness.dials.count, (keepsSpare ? 2 : 1))
+            guard keepsSpare else { return }
+            // A node that cannot be reached is replaced, without haste.
+            harness.core.dialFailed(try XCTUnwrap(harness.dials.last).id, now: harness.now)
+            let failedAt = harness.now
+            run(untilDials: 3)
+            XCTAssertEqual(harness.dials.count, 3)
+            XCTAssertGreaterThanOrEqual(harness.now - failedAt, .milliseconds(1_950))
+            let address = try XCTUnwrap(harness.dials.last).address
+            let node = UInt64(ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1
+            let accepted = harness.accept(address)
+            let spare = try XCTUnwrap(accepted)
+            harness.welcome(spare, node: node, leader: harness.leader)
+            run(untilDials: 4)
+            XCTAssertEqual(harness.dials.count, 3)
+            // The node becomes the leader. The next renewal needs no new connection.
+            harness.core.closed(leader, now: harness.now)
+            harness.turn()
+            for ping in harness.takePings() where ping.0 == spare { harness.pong(ping, leader: node, term: 2) }
+            _ = harness.takeRequests()
+            harness.run(.seconds(6))
+            XCTAssertEqual(harness.takeRequests().first?.connection, spare)
         }
-        run(untilDials: 2)
-        #expect(harness.dials.count == (keepsSpare ? 2 : 1))
-        guard keepsSpare else { return }
-        // A node that cannot be reached is replaced, without haste.
-        harness.core.dialFailed(try #require(harness.dials.last).id, now: harness.now)
-        let failedAt = harness.now
-        run(untilDials: 3)
-        #expect(harness.dials.count == 3 && harness.now - failedAt >= .milliseconds(1_950))
-        let address = try #require(harness.dials.last).address
-        let node = UInt64(ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1
-        let accepted = harness.accept(address)
-        let spare = try #require(accepted)
-        harness.welcome(spare, node: node, leader: harness.leader)
-        run(untilDials: 4)
-        #expect(harness.dials.count == 3)
-        // The node becomes the leader. The next renewal needs no new connection.
-        harness.core.closed(leader, now: harness.now)
-        harness.turn()
-        for ping in harness.takePings() where ping.0 == spare { harness.pong(ping, leader: node, term: 2) }
-        _ = harness.takeRequests()
-        harness.run(.seconds(6))
-        #expect(harness.takeRequests().first?.connection == spare)
     }
 
-    @Test func redirectDoesNotUseTheRetryBudget() throws {
+    func testRedirectDoesNotUseTheRetryBudget() throws {
         var harness = alone { $0.retryBurst = 1 }
         _ = try harness.acquire()
         let first = harness.accept("n1:7401")
-        harness.welcome(try #require(first), node: 1, leader: 1)
-        let asked = try #require(harness.requests.first)
+        harness.welcome(try XCTUnwrap(first), node: 1, leader: 1)
+        let asked = try XCTUnwrap(harness.requests.first)
         harness.notLeader(asked, 2, term: 2)
         let second = harness.accept("n2:7402")
-        harness.welcome(try #require(second), node: 2, leader: 2, term: 2)
-        #expect(harness.requests.count == 2 && harness.requests.last?.connection == second)
-        #expect(harness.requests.last?.body == asked.body)
-        #expect(harness.core.counts.retries == 0)
+        harness.welcome(try XCTUnwrap(second), node: 2, leader: 2, term: 2)
+        XCTAssertEqual(harness.requests.count, 2)
+        XCTAssertEqual(harness.requests.last?.connection, second)
+        XCTAssertEqual(harness.requests.last?.body, asked.body)
+        XCTAssertEqual(harness.core.counts.retries, 0)
     }
 
-    @Test func requestsWaitForTheLeader() throws {
+    func testRequestsWaitForTheLeader() throws {
         var harness = ClientHarness()
         for number in 0..<20 {
             _ = try harness.core.get(name: "jobs/\(number)", timeout: .seconds(2), now: harness.now)
@@ -117,43 +122,47 @@ struct LeaderTests {
             harness.run(.milliseconds(10))
         }
         // During an election, the client sends a few pings instead of twenty requests to each node.
-        #expect(harness.requests.isEmpty && pings > 10 && pings < 200)
-        #expect(harness.results.count == 20)
-        for (_, result) in harness.results { #expect(result.unreachableCode == .unreachable) }
+        assertEmpty(harness.requests)
+        XCTAssertGreaterThan(pings, 10)
+        XCTAssertLessThan(pings, 200)
+        XCTAssertEqual(harness.results.count, 20)
+        for (_, result) in harness.results { XCTAssertEqual(result.unreachableCode, .unreachable) }
     }
 
     /// Nodes must not be kept from electing a leader by thousands of requests that they have to refuse.
-    @Test(arguments: [(10, 10), (1_000, 0)])
-    func manyReleasesWaitForTheLeader(_ count: Int, _ sent: Int) throws {
-        var harness = alone()
-        for number in 1...UInt64(count) {
-            _ = try harness.core.release(ClaimReference(id: ClaimID(number), name: "jobs/a"), now: harness.now)
+    func testManyReleasesWaitForTheLeader() {
+        let cases: [(count: Int, sent: Int)] = [(10, 10), (1_000, 0)]
+        forEachCase(cases) { count, sent in
+            var harness = alone()
+            for number in 1...UInt64(count) {
+                _ = try harness.core.release(ClaimReference(id: ClaimID(number), name: "jobs/a"), now: harness.now)
+            }
+            harness.turn()
+            let accepted = harness.accept("n1:7401")
+            let follower = try XCTUnwrap(accepted)
+            harness.welcome(follower, node: 1, leader: nil)
+            XCTAssertEqual(harness.requests.count, sent)
+            harness.runAnsweringPings(.seconds(1))
+            XCTAssertGreaterThanOrEqual(harness.requests.count, count)
         }
-        harness.turn()
-        let accepted = harness.accept("n1:7401")
-        let follower = try #require(accepted)
-        harness.welcome(follower, node: 1, leader: nil)
-        #expect(harness.requests.count == sent)
-        harness.runAnsweringPings(.seconds(1))
-        #expect(harness.requests.count >= count)
     }
 
-    @Test func leaderNoticeIsFollowedAtOnce() throws {
+    func testLeaderNoticeIsFollowedAtOnce() throws {
         var harness = ClientHarness()
         _ = try harness.acquire()
         harness.turn()
-        let address = try #require(harness.dials.first?.address)
+        let address = try XCTUnwrap(harness.dials.first?.address)
         let first = harness.accept(address)
         let node = UInt64((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1)
-        harness.welcome(try #require(first), node: node, leader: nil)
-        #expect(harness.requests.isEmpty)
+        harness.welcome(try XCTUnwrap(first), node: node, leader: nil)
+        assertEmpty(harness.requests)
         var bytes: [UInt8] = []
         LeaderNotice(leader: ClientHarness.hint(node, 4)).encodeFrame(into: &bytes)
-        harness.receive(try #require(first), bytes)
-        #expect(harness.requests.map(\.connection) == [first])
+        harness.receive(try XCTUnwrap(first), bytes)
+        XCTAssertEqual(harness.requests.map(\.connection), [first])
     }
 
-    @Test func hintsOfAnOlderTermAreIgnored() throws {
+    func testHintsOfAnOlderTermAreIgnored() throws {
         var harness = ClientHarness()
         _ = try harness.acquire()
         let connection = harness.lead()
@@ -161,20 +170,20 @@ struct LeaderTests {
         let new = old % 3 + 1
         harness.notLeader(harness.requests[0], new, term: 5)
         let next = harness.accept(ClientHarness.addresses[Int(new) - 1])
-        harness.welcome(try #require(next), node: new, leader: new, term: 5)
-        #expect(harness.requests.last?.connection == next)
+        harness.welcome(try XCTUnwrap(next), node: new, leader: new, term: 5)
+        XCTAssertEqual(harness.requests.last?.connection, next)
         var bytes: [UInt8] = []
         LeaderNotice(leader: ClientHarness.hint(old, 4)).encodeFrame(into: &bytes)
         harness.receive(connection, bytes)
         _ = try harness.acquire("jobs/b")
-        #expect(harness.requests.last?.connection == next)
+        XCTAssertEqual(harness.requests.last?.connection, next)
     }
 
-    @Test func newLeaderIsFoundAfterTheOldOneDied() throws {
+    func testNewLeaderIsFoundAfterTheOldOneDied() throws {
         var harness = ClientHarness()
         _ = try harness.acquire()
         let connection = harness.lead()
-        let first = try #require(harness.requests.first)
+        let first = try XCTUnwrap(harness.requests.first)
         let killedAt = harness.now
         harness.core.closed(connection, now: harness.now)
         harness.turn()
@@ -196,41 +205,43 @@ struct LeaderTests {
             }
             harness.run(.milliseconds(1))
         }
-        #expect(harness.requests.last?.body == first.body)
-        #expect(harness.now <= killedAt + .milliseconds(300))
-        #expect(harness.core.counts.attempts == 2)
+        XCTAssertEqual(harness.requests.last?.body, first.body)
+        XCTAssertLessThanOrEqual(harness.now, killedAt + .milliseconds(300))
+        XCTAssertEqual(harness.core.counts.attempts, 2)
     }
 
     private func leaderOtherThan(_ address: String) -> UInt64 {
         UInt64(((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1) % 3 + 1)
     }
 
-    @Test func secondNodeIsDialedAfterTheHedgeDelay() throws {
+    func testSecondNodeIsDialedAfterTheHedgeDelay() throws {
         var harness = ClientHarness()
         _ = try harness.acquire()
-        #expect(harness.dials.count == 1)
+        XCTAssertEqual(harness.dials.count, 1)
         harness.run(.milliseconds(100))
-        #expect(harness.dials.count == 2 && Set(harness.dials.map(\.address)).count == 2)
+        XCTAssertEqual(harness.dials.count, 2)
+        XCTAssertEqual(Set(harness.dials.map(\.address)).count, 2)
         harness.run(.milliseconds(900))
-        #expect(harness.abandoned.contains(harness.dials[0].id))
+        assertContains(harness.abandoned, harness.dials[0].id)
     }
 
-    @Test func reportOfAnOlderDialIsIgnored() throws {
+    func testReportOfAnOlderDialIsIgnored() throws {
         var harness = alone()
         _ = try harness.acquire()
         let old = harness.dials[0].id
         harness.run(.seconds(3))
-        #expect(harness.abandoned.first == old && harness.dials.count > 1)
+        XCTAssertEqual(harness.abandoned.first, old)
+        XCTAssertGreaterThan(harness.dials.count, 1)
         harness.core.connected(old, ConnectionID(99), now: harness.now)
         harness.turn()
-        #expect(harness.closed == [ConnectionID(99)])
+        XCTAssertEqual(harness.closed, [ConnectionID(99)])
         let frames = harness.frames.filter { $0.connection == ConnectionID(99) }
-        #expect(frames.isEmpty)
+        assertEmpty(frames)
         harness.core.dialFailed(old, now: harness.now)
         harness.turn()
     }
 
-    @Test func deadNodeIsDialedWithIncreasingPauses() throws {
+    func testDeadNodeIsDialedWithIncreasingPauses() throws {
         var harness = alone()
         _ = try harness.acquire(timeout: .seconds(20))
         let end = harness.now + .seconds(10)
@@ -243,108 +254,114 @@ struct LeaderTests {
             harness.turn()
             harness.run(.milliseconds(5))
         }
-        #expect(failed > 10 && failed < 60)
+        XCTAssertGreaterThan(failed, 10)
+        XCTAssertLessThan(failed, 60)
     }
 
     /// A lease of half a second would expire during a pause of one second.
-    @Test func shortLeaseReconnectsQuickly() throws {
+    func testShortLeaseReconnectsQuickly() throws {
         var harness = alone { $0.connectsEagerly = true }
         _ = harness.lead()
-        let lease = try #require(try harness.holding(ttl: .milliseconds(500)))
+        let lease = try XCTUnwrap(try harness.holding(ttl: .milliseconds(500)))
         for _ in 0..<6 {
             let connection = ConnectionID(harness.connections)
             let before = harness.dials.count
             harness.core.closed(connection, now: harness.now)
             harness.turn()
             harness.run(.milliseconds(50))
-            #expect(harness.dials.count > before)
+            XCTAssertGreaterThan(harness.dials.count, before)
             _ = harness.lead()
             if let renewal = harness.takeRequests().last {
                 harness.extend(renewal, tokens: [10], for: .milliseconds(500))
             }
         }
-        #expect(harness.losses(of: lease) == [])
+        XCTAssertEqual(harness.losses(of: lease), [])
     }
 
-    @Test func nodeOfAnotherClusterIsDisconnected() throws {
+    func testNodeOfAnotherClusterIsDisconnected() throws {
         var harness = alone { $0.clusterID = ClusterID(high: 9, low: 9) }
         _ = try harness.acquire(timeout: .seconds(1))
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1)
-        #expect(harness.closed == [connection] && harness.requests.isEmpty)
+        harness.welcome(try XCTUnwrap(connection), node: 1, leader: 1)
+        XCTAssertEqual(harness.closed, [connection])
+        assertEmpty(harness.requests)
         harness.run(.seconds(2))
-        #expect(harness.results.map(\.result.unreachableCode) == [.wrongCluster])
+        XCTAssertEqual(harness.results.map(\.result.unreachableCode), [.wrongCluster])
     }
 
-    @Test func invalidBytesCloseTheConnectionAndTheRequestIsRetried() throws {
+    func testInvalidBytesCloseTheConnectionAndTheRequestIsRetried() throws {
         var harness = alone()
         _ = try harness.acquire()
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1)
-        let first = try #require(harness.requests.first)
-        harness.receive(try #require(connection), [0, 0, 0, 0, 1, 2, 3, 4])
-        #expect(harness.closed == [connection] && harness.core.counts.protocolErrors == 1)
+        harness.welcome(try XCTUnwrap(connection), node: 1, leader: 1)
+        let first = try XCTUnwrap(harness.requests.first)
+        harness.receive(try XCTUnwrap(connection), [0, 0, 0, 0, 1, 2, 3, 4])
+        XCTAssertEqual(harness.closed, [connection])
+        XCTAssertEqual(harness.core.counts.protocolErrors, 1)
         harness.run(.milliseconds(30))
         let again = harness.accept("n1:7401")
-        harness.welcome(try #require(again), node: 1, leader: 1)
+        harness.welcome(try XCTUnwrap(again), node: 1, leader: 1)
         harness.run(.milliseconds(30))
-        #expect(harness.requests.last?.body == first.body && harness.requests.last?.connection == again)
+        XCTAssertEqual(harness.requests.last?.body, first.body)
+        XCTAssertEqual(harness.requests.last?.connection, again)
     }
 
-    @Test func answerOfTheWrongKindClosesTheConnection() throws {
+    func testAnswerOfTheWrongKindClosesTheConnection() throws {
         var harness = alone()
         _ = try harness.core.get(name: "a", now: harness.now)
         harness.turn()
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1)
-        let request = try #require(harness.requests.first)
+        harness.welcome(try XCTUnwrap(connection), node: 1, leader: 1)
+        let request = try XCTUnwrap(harness.requests.first)
         var body: [UInt8] = []
         ReadMetadata(index: LogIndex(1)).encode(into: &body)
         LeaseViewPage(leases: [], hasMore: false, index: LogIndex(1)).encode(into: &body)
         var bytes: [UInt8] = []
         harness.makeHeader(request, .page).encodeFrame(body: body.span.bytes, into: &bytes)
-        harness.receive(try #require(connection), bytes)
-        #expect(harness.closed == [connection] && harness.results.isEmpty)
+        harness.receive(try XCTUnwrap(connection), bytes)
+        XCTAssertEqual(harness.closed, [connection])
+        assertEmpty(harness.results)
     }
 
     /// This refusal makes the client discard the bytes of a request. Only a command can be encoded again.
-    @Test func outcomeForARequestThatIsNoCommandClosesTheConnection() throws {
+    func testOutcomeForARequestThatIsNoCommandClosesTheConnection() throws {
         var harness = alone()
         _ = try harness.core.transferLeadership(to: nil, now: harness.now)
         harness.turn()
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1)
-        let request = try #require(harness.requests.first)
+        harness.welcome(try XCTUnwrap(connection), node: 1, leader: 1)
+        let request = try XCTUnwrap(harness.requests.first)
         harness.answer(request, .refused(.requestExpired))
-        #expect(harness.closed == [connection] && harness.results.isEmpty)
+        XCTAssertEqual(harness.closed, [connection])
+        assertEmpty(harness.results)
     }
 
-    @Test func incompleteFrameIsNotConsumed() throws {
+    func testIncompleteFrameIsNotConsumed() throws {
         var harness = alone()
         _ = try harness.acquire()
         let accepted = harness.accept("n1:7401")
-        let connection = try #require(accepted)
+        let connection = try XCTUnwrap(accepted)
         var bytes: [UInt8] = []
         ServerHello(cluster: ClientHarness.cluster, node: NodeID(1), logTime: LogTime(1), leader: ClientHarness.hint(1))
             .encodeFrame(into: &bytes)
         for count in 0..<bytes.count {
             let part = Array(bytes.prefix(count))
             let consumed = harness.core.received(connection, part.span.bytes, now: harness.now)
-            #expect(consumed == 0)
+            XCTAssertEqual(consumed, 0)
         }
         harness.receive(connection, bytes)
-        #expect(harness.requests.count == 1)
+        XCTAssertEqual(harness.requests.count, 1)
     }
 
-    @Test func unresponsiveEndpointIsProbedByOneRequestAtATime() throws {
+    func testUnresponsiveEndpointIsProbedByOneRequestAtATime() throws {
         var harness = alone { $0.attemptTimeout = .milliseconds(100) }
         for number in 0..<5 {
             _ = try harness.core.get(name: "jobs/\(number)", timeout: .seconds(60), now: harness.now)
         }
         harness.turn()
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1)
-        #expect(harness.requests.count == 5)
+        harness.welcome(try XCTUnwrap(connection), node: 1, leader: 1)
+        XCTAssertEqual(harness.requests.count, 5)
         let end = harness.now + .seconds(3)
         // The node answers only pings.
         while harness.now < end {
@@ -352,28 +369,29 @@ struct LeaderTests {
             harness.run(.milliseconds(5))
         }
         // The breaker admits one probe in each pause. Without it there would be hundreds of attempts.
-        #expect(harness.requests.count > 5 && harness.requests.count < 25)
+        XCTAssertGreaterThan(harness.requests.count, 5)
+        XCTAssertLessThan(harness.requests.count, 25)
         // Urgent requests ignore the breaker.
         let before = harness.requests.count
         _ = try harness.core.release(ClaimReference(id: ClaimID(4)), now: harness.now)
         harness.turn()
-        #expect(harness.requests.count == before + 1)
-        let probe = try #require(harness.requests.last)
+        XCTAssertEqual(harness.requests.count, before + 1)
+        let probe = try XCTUnwrap(harness.requests.last)
         harness.answer(probe, .released(claim: ClaimID(4), .released))
         for ping in harness.takePings() { harness.pong(ping, leader: 1) }
         harness.run(.milliseconds(700))
         for ping in harness.takePings() { harness.pong(ping, leader: 1) }
-        #expect(harness.requests.count >= before + 6)
+        XCTAssertGreaterThanOrEqual(harness.requests.count, before + 6)
     }
 
-    @Test func retriesAreLimitedToATenthOfTheLoad() throws {
+    func testRetriesAreLimitedToATenthOfTheLoad() throws {
         var harness = alone { $0.retryBurst = 10 }
         let total = 200
         var offered = 0
         _ = try harness.core.get(name: "a", timeout: .seconds(60), now: harness.now)
         harness.turn()
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1)
+        harness.welcome(try XCTUnwrap(connection), node: 1, leader: 1)
         // All attempts are refused, and a new request follows every 10 ms for 2 s.
         while offered < total {
             offered += 1
@@ -382,11 +400,11 @@ struct LeaderTests {
             for request in harness.takeRequests() { harness.refuse(request, Refusal(.overloaded)) }
             harness.run(.milliseconds(10))
         }
-        #expect(harness.core.counts.retries <= 10 + total / 10 + 6)
-        #expect(harness.core.counts.retries > total / 20)
+        XCTAssertLessThanOrEqual(harness.core.counts.retries, 10 + total / 10 + 6)
+        XCTAssertGreaterThan(harness.core.counts.retries, total / 20)
     }
 
-    @Test func releasesTryAllNodesWithoutALeader() throws {
+    func testReleasesTryAllNodesWithoutALeader() throws {
         var harness = ClientHarness { $0.attemptTimeout = .milliseconds(200) }
         _ = try harness.core.release(ClaimReference(id: ClaimID(4)), timeout: .seconds(5), now: harness.now)
         harness.turn()
@@ -401,23 +419,23 @@ struct LeaderTests {
             for ping in harness.takePings() { harness.pong(ping, leader: nil) }
             harness.run(.milliseconds(10))
         }
-        #expect(Set(harness.requests.map(\.connection)).count == 3)
+        XCTAssertEqual(Set(harness.requests.map(\.connection)).count, 3)
     }
 
-    @Test func anyNodeAnswersAStaleRead() throws {
+    func testAnyNodeAnswersAStaleRead() throws {
         var harness = alone()
         _ = try harness.core.get(name: "a", stale: true, now: harness.now)
         harness.turn()
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: nil)
-        #expect(harness.requests.count == 1)
+        harness.welcome(try XCTUnwrap(connection), node: 1, leader: nil)
+        XCTAssertEqual(harness.requests.count, 1)
     }
 
-    @Test func endpointTableIsBounded() throws {
+    func testEndpointTableIsBounded() throws {
         var harness = alone()
         _ = try harness.acquire(timeout: .seconds(3_600))
         let accepted = harness.accept("n1:7401")
-        let connection = try #require(accepted)
+        let connection = try XCTUnwrap(accepted)
         harness.welcome(connection, node: 1, leader: nil)
         for node in UInt64(10)..<200 {
             var bytes: [UInt8] = []
@@ -426,8 +444,8 @@ struct LeaderTests {
             if let dial = harness.dials.last { harness.core.dialFailed(dial.id, now: harness.now) }
             harness.turn()
         }
-        #expect(Set(harness.dials.map(\.address)).count > 100)
-        #expect(harness.core.knownAddresses.count == ClientLimits.endpoints)
-        #expect(harness.core.knownAddresses.first == "n1:7401")
+        XCTAssertGreaterThan(Set(harness.dials.map(\.address)).count, 100)
+        XCTAssertEqual(harness.core.knownAddresses.count, ClientLimits.endpoints)
+        XCTAssertEqual(harness.core.knownAddresses.first, "n1:7401")
     }
 }

@@ -2,52 +2,57 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct PacingTests {
-    @Test func trap57_backoffUsesFullJitter() {
+final class PacingTests: XCTestCase {
+    func testTrap57_backoffUsesFullJitter() {
         let backoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(100))
-        #expect((1...7).map { backoff.bound(afterFailures: $0).milliseconds } == [10, 20, 40, 80, 100, 100, 100])
-        #expect(backoff.bound(afterFailures: 0) == .milliseconds(10))
-        #expect(backoff.bound(afterFailures: .max) == .milliseconds(100))
+        XCTAssertEqual((1...7).map { backoff.bound(afterFailures: $0).milliseconds }, [10, 20, 40, 80, 100, 100, 100])
+        XCTAssertEqual(backoff.bound(afterFailures: 0), .milliseconds(10))
+        XCTAssertEqual(backoff.bound(afterFailures: .max), .milliseconds(100))
         var random = RandomSource(seed: 3)
         var tenths = [Int](repeating: 0, count: 10)
         for _ in 0..<10_000 {
             let wait = backoff.delay(afterFailures: 5, &random)
-            #expect(wait >= .zero && wait <= .milliseconds(100))
+            XCTAssertGreaterThanOrEqual(wait, .zero)
+            XCTAssertLessThanOrEqual(wait, .milliseconds(100))
             tenths[min(9, Int(wait.milliseconds / 10))] += 1
         }
-        for count in tenths { #expect(count > 850 && count < 1_150) }
+        for count in tenths {
+            XCTAssertGreaterThan(count, 850)
+            XCTAssertLessThan(count, 1_150)
+        }
     }
 
-    @Test func renewalBackoffReachesATenthOfTheTTL() {
+    func testRenewalBackoffReachesATenthOfTheTTL() {
         let table: [(ttl: Nanoseconds, shortest: Int64, longest: Int64)] = [
             (.milliseconds(500), 25, 50), (.seconds(1), 50, 100), (.seconds(15), 50, 1_500),
             (.seconds(86_400), 50, 8_640_000),
         ]
         for (ttl, shortest, longest) in table {
             let backoff = Backoff.renewal(ttl: ttl)
-            #expect(backoff.bound(afterFailures: 1) == .milliseconds(shortest))
-            #expect(backoff.bound(afterFailures: 40) == .milliseconds(longest))
+            XCTAssertEqual(backoff.bound(afterFailures: 1), .milliseconds(shortest))
+            XCTAssertEqual(backoff.bound(afterFailures: 40), .milliseconds(longest))
         }
     }
 
-    @Test func trap57_refusedClientsRetryAtDifferentTimes() throws {
+    func testTrap57_refusedClientsRetryAtDifferentTimes() throws {
         var moments: Set<MonotonicTime> = []
         for seed in UInt64(0)..<50 {
             var harness = ClientHarness(endpoints: ["n1:7401"], seed: seed)
             _ = try harness.acquire()
             let accepted = harness.accept("n1:7401")
-            harness.welcome(try #require(accepted), node: 1, leader: 1)
+            harness.welcome(try XCTUnwrap(accepted), node: 1, leader: 1)
             let sent = harness.takeRequests().first
-            harness.refuse(try #require(sent), Refusal(.overloaded, retryAfter: .milliseconds(100)))
+            harness.refuse(try XCTUnwrap(sent), Refusal(.overloaded, retryAfter: .milliseconds(100)))
             while harness.requests.isEmpty { harness.run(until: harness.core.deadline) }
             moments.insert(harness.now)
         }
-        #expect(moments.count > 45)
+        XCTAssertGreaterThan(moments.count, 45)
     }
 
-    @Test func sameSeedGivesTheSameRun() throws {
+    func testSameSeedGivesTheSameRun() throws {
         func run(_ seed: UInt64) throws -> [UInt64] {
             var harness = ClientHarness(endpoints: ["n1:7401"], seed: seed)
             _ = try harness.acquire(timeout: .seconds(5))
@@ -63,11 +68,12 @@ struct PacingTests {
         let first = try run(7)
         let again = try run(7)
         let other = try run(8)
-        #expect(first == again && first != other)
+        XCTAssertEqual(first, again)
+        XCTAssertNotEqual(first, other)
     }
 }
 
-struct HostileServerTests {
+final class HostileServerTests: XCTestCase {
     #if DEBUG
     static let rounds = 1_000
     #else
@@ -75,7 +81,7 @@ struct HostileServerTests {
     #endif
 
     /// Whatever a server sends, the client does not trap, and completes each request once.
-    @Test func damagedFramesNeverTrap() throws {
+    func testDamagedFramesNeverTrap() throws {
         var random = RandomSource(seed: 99)
         var harness = ClientHarness()
         var open: Set<RequestHandle> = []
@@ -111,17 +117,18 @@ struct HostileServerTests {
             _ = harness.core.received(connection, bytes.span.bytes, now: harness.now)
             harness.turn()
             for (handle, _) in harness.results {
-                #expect(open.remove(handle) != nil, "round \(round)")
+                XCTAssertNotNil(open.remove(handle), "round \(round)")
                 answered += 1
             }
             harness.results.removeAll()
             harness.frames.removeAll()
             if harness.requests.count > 50 { harness.requests.removeFirst(25) }
         }
-        #expect(answered > Self.rounds / 10)
+        XCTAssertGreaterThan(answered, Self.rounds / 10)
         harness.run(.seconds(120))
-        for (handle, _) in harness.results { #expect(open.remove(handle) != nil) }
-        #expect(open.isEmpty && harness.core.requestsInFlight == 0)
+        for (handle, _) in harness.results { XCTAssertNotNil(open.remove(handle)) }
+        assertEmpty(open)
+        XCTAssertEqual(harness.core.requestsInFlight, 0)
     }
 
     private func frame(_ random: inout RandomSource, _ harness: ClientHarness) -> [UInt8] {

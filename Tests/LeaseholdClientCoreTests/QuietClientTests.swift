@@ -1,12 +1,13 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdClientCore
 
 /// A client that sends little stays at its node, so that an election causes no handshakes.
-struct QuietClientTests {
+final class QuietClientTests: XCTestCase {
     /// A client with one lease, connected to a follower.
     struct Scene {
         var harness: ClientHarness
@@ -21,13 +22,13 @@ struct QuietClientTests {
                 ($0.prefersLeader, $0.connectsEagerly, $0.keepsSpareConnection) = (false, true, keepsSpare)
             }
             harness.turn()
-            let address = try #require(harness.dials.first).address
-            node = UInt64(try #require(ClientHarness.addresses.firstIndex(of: address))) + 1
+            let address = try XCTUnwrap(harness.dials.first).address
+            node = UInt64(try XCTUnwrap(ClientHarness.addresses.firstIndex(of: address))) + 1
             let accepted = harness.accept(address)
-            follower = try #require(accepted)
+            follower = try XCTUnwrap(accepted)
             harness.welcome(follower, node: node, leader: node == 1 ? 2 : 1)
             let held = try harness.holding(ttl: ttl)
-            lease = try #require(held)
+            lease = try XCTUnwrap(held)
             self.harness = harness
         }
 
@@ -47,7 +48,7 @@ struct QuietClientTests {
         mutating func awaitRenewal() throws -> SentRequest {
             for _ in 0..<100 where harness.requests.isEmpty { harness.run(until: harness.core.deadline) }
             let sent = harness.takeRequests()
-            return try #require(sent.first)
+            return try XCTUnwrap(sent.first)
         }
 
         static func extend(_ harness: inout ClientHarness, _ request: SentRequest) {
@@ -59,32 +60,37 @@ struct QuietClientTests {
         }
     }
 
-    @Test func clientsSpreadOverAllNodesAndStayThere() throws {
+    func testClientsSpreadOverAllNodesAndStayThere() throws {
         var nodes: Set<UInt64> = []
         for seed in 1...20 as ClosedRange<UInt64> {
             var scene = try Scene(seed: seed)
             scene.run(.seconds(60))
-            #expect(scene.harness.dials.count == 1 && scene.harness.takePings().isEmpty)
-            #expect(scene.harness.core.counts.forwarded > 10 && scene.harness.losses(of: scene.lease).isEmpty)
+            XCTAssertEqual(scene.harness.dials.count, 1)
+            assertEmpty(scene.harness.takePings())
+            XCTAssertGreaterThan(scene.harness.core.counts.forwarded, 10)
+            assertEmpty(scene.harness.losses(of: scene.lease))
             nodes.insert(scene.node)
         }
-        #expect(nodes == [1, 2, 3])
+        XCTAssertEqual(nodes, [1, 2, 3])
     }
 
-    @Test(arguments: 1...10 as ClosedRange<UInt64>) func electionCausesNoDialAndNoPing(seed: UInt64) throws {
-        var scene = try Scene(seed: seed)
-        Scene.knowNoLeader(&scene.harness, try scene.awaitRenewal())
-        scene.run(.milliseconds(1_400), answer: Scene.knowNoLeader)
-        var notice: [UInt8] = []
-        LeaderNotice(leader: ClientHarness.hint(scene.others[1], 2)).encodeFrame(into: &notice)
-        scene.harness.receive(scene.follower, notice)
-        scene.run(.seconds(30))
-        #expect(scene.harness.dials.count == 1 && scene.harness.takePings().isEmpty)
-        #expect(scene.harness.losses(of: scene.lease).isEmpty)
+    func testElectionCausesNoDialAndNoPing() {
+        forEachCase(1...10 as ClosedRange<UInt64>) { seed in
+            var scene = try Scene(seed: seed)
+            Scene.knowNoLeader(&scene.harness, try scene.awaitRenewal())
+            scene.run(.milliseconds(1_400), answer: Scene.knowNoLeader)
+            var notice: [UInt8] = []
+            LeaderNotice(leader: ClientHarness.hint(scene.others[1], 2)).encodeFrame(into: &notice)
+            scene.harness.receive(scene.follower, notice)
+            scene.run(.seconds(30))
+            XCTAssertEqual(scene.harness.dials.count, 1)
+            assertEmpty(scene.harness.takePings())
+            assertEmpty(scene.harness.losses(of: scene.lease))
+        }
     }
 
     /// A follower with a stalled disk forwards renewals, so the client has no reason to leave it.
-    @Test func outdatedFollowerForwardsEachReadOfAnAssignment() throws {
+    func testOutdatedFollowerForwardsEachReadOfAnAssignment() throws {
         var scene = try Scene()
         let (leader, read) = (scene.others[0], AssignmentRequest(group: "orders", knownVersion: 7))
         _ = try scene.harness.core.getAssignment(read, wait: .seconds(60), now: scene.harness.now)
@@ -99,38 +105,41 @@ struct QuietClientTests {
                 .encodeFrame(harness.makeHeader(request, .assignment), into: &frame)
             harness.receive(request.connection, frame)
         }
-        #expect(forwarded == (0..<10).flatMap { _ in [false, true] })
-        #expect(scene.harness.dials.count == 1)
+        XCTAssertEqual(forwarded, (0..<10).flatMap { _ in [false, true] })
+        XCTAssertEqual(scene.harness.dials.count, 1)
     }
 
     /// The node may know no leader, name one that it cannot reach, or say nothing.
-    @Test(arguments: [1, 15] as [Int64], 0..<3) func uselessNodeIsLeftInTime(ttl: Int64, failure: Int) throws {
-        var scene = try Scene(ttl: .seconds(ttl))
-        let leader = scene.others[0]
-        scene.run(.seconds(ttl) / 10 * 7) { harness, request in
-            if failure < 2 { harness.notLeader(request, failure == 0 ? nil : leader) }
+    func testUselessNodeIsLeftInTime() {
+        forEachCase([1, 15] as [Int64], 0..<3) { ttl, failure in
+            var scene = try Scene(ttl: .seconds(ttl))
+            let leader = scene.others[0]
+            scene.run(.seconds(ttl) / 10 * 7) { harness, request in
+                if failure < 2 { harness.notLeader(request, failure == 0 ? nil : leader) }
+            }
+            XCTAssertGreaterThan(scene.harness.dials.count, 1)
         }
-        #expect(scene.harness.dials.count > 1)
     }
 
-    @Test func overloadedLeaderAttractsNoConnections() throws {
+    func testOverloadedLeaderAttractsNoConnections() throws {
         var scene = try Scene()
         scene.run(.seconds(12)) { harness, request in harness.refuse(request, Refusal(.overloaded)) }
-        #expect(scene.harness.dials.count == 1 && scene.harness.core.counts.renewals > 4)
+        XCTAssertEqual(scene.harness.dials.count, 1)
+        XCTAssertGreaterThan(scene.harness.core.counts.renewals, 4)
     }
 
-    @Test func clientLeavesAFollowerThatHasNoRoomToForward() throws {
+    func testClientLeavesAFollowerThatHasNoRoomToForward() throws {
         var scene = try Scene()
         scene.run(.seconds(12)) { harness, request in harness.refuse(request, Refusal(.overloaded, scope: .forwarder)) }
-        #expect(scene.harness.dials.count > 1)
+        XCTAssertGreaterThan(scene.harness.dials.count, 1)
     }
 
-    @Test func leaderIsKnownWithoutAConnectionToIt() throws {
+    func testLeaderIsKnownWithoutAConnectionToIt() throws {
         let scene = try Scene()
-        #expect(scene.harness.core.knownLeader == NodeID(scene.others[0]))
+        XCTAssertEqual(scene.harness.core.knownLeader, NodeID(scene.others[0]))
     }
 
-    @Test func staleAnswersDoNotKeepAClientAtANodeWithoutALeader() throws {
+    func testStaleAnswersDoNotKeepAClientAtANodeWithoutALeader() throws {
         var scene = try Scene()
         Scene.knowNoLeader(&scene.harness, try scene.awaitRenewal())
         for _ in 0..<8 {
@@ -145,18 +154,18 @@ struct QuietClientTests {
             }
             scene.run(.milliseconds(400), answer: Scene.knowNoLeader)
         }
-        #expect(scene.harness.dials.count > 1)
+        XCTAssertGreaterThan(scene.harness.dials.count, 1)
     }
 
-    @Test func newClientLeavesANodeWithoutALeaderAtOnce() throws {
+    func testNewClientLeavesANodeWithoutALeaderAtOnce() throws {
         var harness = ClientHarness { $0.prefersLeader = false }
         _ = try harness.acquire()
-        let accepted = harness.accept(try #require(harness.dials.first).address)
-        harness.welcome(try #require(accepted), node: 9, leader: nil)
-        #expect(harness.dials.count == 2)
+        let accepted = harness.accept(try XCTUnwrap(harness.dials.first).address)
+        harness.welcome(try XCTUnwrap(accepted), node: 9, leader: nil)
+        XCTAssertEqual(harness.dials.count, 2)
     }
 
-    @Test func busyClientsMoveToTheLeaderAtDifferentTimes() throws {
+    func testBusyClientsMoveToTheLeaderAtDifferentTimes() throws {
         var times: Set<Int> = []
         for seed in 1...10 as ClosedRange<UInt64> {
             var scene = try Scene(seed: seed)
@@ -164,19 +173,19 @@ struct QuietClientTests {
             while scene.harness.dials.count == 1, count < 1_000 {
                 _ = try scene.harness.acquire("jobs/b", keep: false)
                 let sent = scene.harness.takeRequests()
-                #expect(sent.count == 1, "no request waits for the new connection")
+                XCTAssertEqual(sent.count, 1, "no request waits for the new connection")
                 for request in sent { scene.harness.answer(request, .refused(.nameInvalid)) }
                 scene.harness.run(.milliseconds(10))
                 count += 1
             }
-            #expect((32...140).contains(count))
-            #expect(scene.harness.dials.last?.address == ClientHarness.hint(scene.others[0]).clientAddress)
+            assertContains((32...140), count)
+            XCTAssertEqual(scene.harness.dials.last?.address, ClientHarness.hint(scene.others[0]).clientAddress)
             times.insert(count)
         }
-        #expect(times.count > 5)
+        XCTAssertGreaterThan(times.count, 5)
     }
 
-    @Test func spareConnectionsAreDialedOverTwoTTLs() throws {
+    func testSpareConnectionsAreDialedOverTwoTTLs() throws {
         var seconds: Set<Int> = []
         for seed in 1...20 as ClosedRange<UInt64> {
             var scene = try Scene(seed: seed, keepsSpare: true)
@@ -185,49 +194,53 @@ struct QuietClientTests {
                 scene.run(.seconds(1))
                 waited += 1
             }
-            #expect((5...30).contains(waited) && scene.harness.dials[1].address != scene.harness.dials[0].address)
+            assertContains((5...30), waited)
+            XCTAssertNotEqual(scene.harness.dials[1].address, scene.harness.dials[0].address)
             seconds.insert(waited)
         }
-        #expect(seconds.count > 10)
+        XCTAssertGreaterThan(seconds.count, 10)
     }
 
-    @Test func firstRetryOfASpareDialComesSooner() throws {
+    func testFirstRetryOfASpareDialComesSooner() throws {
         for seed in 1...10 as ClosedRange<UInt64> {
             var scene = try Scene(seed: seed, keepsSpare: true)
             for _ in 0..<30 where scene.harness.dials.count == 1 { scene.run(.seconds(1)) }
             scene.harness.core.dialFailed(scene.harness.dials[1].id, now: scene.harness.now)
             scene.harness.turn()
             scene.run(.milliseconds(5_100))
-            #expect(scene.harness.dials.count == 3)
+            XCTAssertEqual(scene.harness.dials.count, 3)
         }
     }
 
-    @Test func secondDialWaitsWhileNoRequestDoes() throws {
+    func testSecondDialWaitsWhileNoRequestDoes() throws {
         var scene = try Scene()
         scene.harness.core.closed(scene.follower, now: scene.harness.now)
         scene.harness.turn()
         scene.run(.milliseconds(900))
-        #expect(scene.harness.dials.count == 2)
+        XCTAssertEqual(scene.harness.dials.count, 2)
     }
 
     /// A node with a queue of handshakes needs longer than the first timeout.
-    @Test(
-        arguments: [(nil, [1_000, 2_000, 4_000, 4_000]), (15, [1_000, 1_500, 1_500, 1_500])] as [(Int64?, [Int64])])
-    func dialTimeoutOfTheOnlyEndpointGrowsUpToATenthOfTheTTL(ttl: Int64?, expected: [Int64]) throws {
-        var harness = ClientHarness(endpoints: ["n1:7401"]) {
-            ($0.connectsEagerly, $0.callerTTL) = (true, ttl.map(Nanoseconds.seconds))
-        }
-        harness.turn()
-        for (round, milliseconds) in expected.enumerated() {
-            for _ in 0..<10 where harness.dials.count == round { harness.run(until: harness.core.deadline) }
-            harness.run(.milliseconds(milliseconds - 1))
-            #expect(harness.abandoned.count == round)
-            harness.run(.milliseconds(1))
-            #expect(harness.abandoned.count == round + 1)
+    func testDialTimeoutOfTheOnlyEndpointGrowsUpToATenthOfTheTTL() {
+        let cases: [(ttl: Int64?, expected: [Int64])] = [
+            (nil, [1_000, 2_000, 4_000, 4_000]), (15, [1_000, 1_500, 1_500, 1_500]),
+        ]
+        forEachCase(cases) { ttl, expected in
+            var harness = ClientHarness(endpoints: ["n1:7401"]) {
+                ($0.connectsEagerly, $0.callerTTL) = (true, ttl.map(Nanoseconds.seconds))
+            }
+            harness.turn()
+            for (round, milliseconds) in expected.enumerated() {
+                for _ in 0..<10 where harness.dials.count == round { harness.run(until: harness.core.deadline) }
+                harness.run(.milliseconds(milliseconds - 1))
+                XCTAssertEqual(harness.abandoned.count, round)
+                harness.run(.milliseconds(1))
+                XCTAssertEqual(harness.abandoned.count, round + 1)
+            }
         }
     }
 
-    @Test func dialsOfTheOnlyEndpointAreAtMostATenthOfTheTTLApart() {
+    func testDialsOfTheOnlyEndpointAreAtMostATenthOfTheTTLApart() {
         var harness = ClientHarness(endpoints: ["n1:7401"]) {
             ($0.connectsEagerly, $0.callerTTL) = (true, .seconds(15))
         }
@@ -235,25 +248,28 @@ struct QuietClientTests {
         for _ in 0..<20 {
             let count = harness.dials.count
             harness.run(.milliseconds(1_502))
-            #expect(harness.dials.count > count)
+            XCTAssertGreaterThan(harness.dials.count, count)
         }
     }
 
-    @Test func dialTimeoutWithSeveralEndpointsGrowsUpToAQuarterOfTheTTL() {
+    func testDialTimeoutWithSeveralEndpointsGrowsUpToAQuarterOfTheTTL() {
         var timing = DialTiming(ClientConfiguration(endpoints: ["n1:7401", "n2:7401"]))
         for _ in 0..<8 { timing.recordTimeout(shortestTTL: .seconds(6), canHedge: true, endpointCount: 2) }
-        #expect(timing.timeout == .milliseconds(1_500) && timing.hedgeDelay == .milliseconds(600))
+        XCTAssertEqual(timing.timeout, .milliseconds(1_500))
+        XCTAssertEqual(timing.hedgeDelay, .milliseconds(600))
     }
 
     /// Any of the nodes may be the first to return after an outage.
-    @Test(arguments: [3, 5]) func silentNodesDoNotDelayTheDialsOfOthers(count: Int) {
-        var harness = ClientHarness(endpoints: (1...count).map { "n\($0):7401" }) { $0.connectsEagerly = true }
-        harness.turn()
-        harness.run(.seconds(30))
-        for _ in 0..<10 {
-            let earlier = harness.dials.count
-            harness.run(.seconds(7))
-            #expect(Set(harness.dials[earlier...].map(\.address)).count == count)
+    func testSilentNodesDoNotDelayTheDialsOfOthers() {
+        forEachCase([3, 5]) { count in
+            var harness = ClientHarness(endpoints: (1...count).map { "n\($0):7401" }) { $0.connectsEagerly = true }
+            harness.turn()
+            harness.run(.seconds(30))
+            for _ in 0..<10 {
+                let earlier = harness.dials.count
+                harness.run(.seconds(7))
+                XCTAssertEqual(Set(harness.dials[earlier...].map(\.address)).count, count)
+            }
         }
     }
 }

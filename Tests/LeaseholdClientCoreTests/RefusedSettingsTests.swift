@@ -2,10 +2,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// Endpoints that refuse the TLS settings or the identity of a client.
-struct RefusedSettingsTests {
+final class RefusedSettingsTests: XCTestCase {
     private func makeHarness(_ endpoints: [String] = ClientHarness.addresses) -> ClientHarness {
         ClientHarness(endpoints: endpoints) { $0.failsWhenRefused = true }
     }
@@ -26,46 +27,51 @@ struct RefusedSettingsTests {
         }
     }
 
-    @Test func requestFailsAtOnceIfAllEndpointsRefuse() throws {
+    func testRequestFailsAtOnceIfAllEndpointsRefuse() throws {
         var harness = makeHarness()
         _ = try harness.acquire(wait: .forever)
         failDials(&harness, for: .milliseconds(300))
-        #expect(harness.results.map(\.result.unreachableCode) == [.tlsNotSpoken])
-        #expect(harness.core.settingsRefusal?.code == .tlsNotSpoken && !harness.core.wasAccepted)
+        XCTAssertEqual(harness.results.map(\.result.unreachableCode), [.tlsNotSpoken])
+        XCTAssertEqual(harness.core.settingsRefusal?.code, .tlsNotSpoken)
+        XCTAssertFalse(harness.core.wasAccepted)
     }
 
-    @Test(arguments: [
-        ConnectionErrorCode.tlsRequired, .authentication, .protocolUnsupported, .notReady, .tooManyConnections,
-    ])
-    func onlySomeErrorsOfANodeAreAboutTheSettings(code: ConnectionErrorCode) throws {
-        var harness = makeHarness(["n1:7401"])
-        _ = try harness.acquire()
-        for _ in 0..<3 {
-            let accepted = harness.accept("n1:7401")
-            var bytes: [UInt8] = []
-            ConnectionErrorMessage(code: code, message: "why").encodeFrame(into: &bytes)
-            #expect(harness.results.isEmpty)
-            harness.receive(try #require(accepted), bytes)
-            harness.run(.milliseconds(200))
-        }
-        let expected: [ConnectionErrorCode: ErrorCode] = [
-            .tlsRequired: .tlsRequired, .authentication: .unauthenticated, .protocolUnsupported: .notSupported,
+    func testOnlySomeErrorsOfANodeAreAboutTheSettings() {
+        let cases: [ConnectionErrorCode] = [
+            ConnectionErrorCode.tlsRequired, .authentication, .protocolUnsupported, .notReady, .tooManyConnections,
         ]
-        #expect(
-            harness.core.settingsRefusal?.code == expected[code] && harness.results.isEmpty == (expected[code] == nil))
+        forEachCase(cases) { code in
+            var harness = makeHarness(["n1:7401"])
+            _ = try harness.acquire()
+            for _ in 0..<3 {
+                let accepted = harness.accept("n1:7401")
+                var bytes: [UInt8] = []
+                ConnectionErrorMessage(code: code, message: "why").encodeFrame(into: &bytes)
+                assertEmpty(harness.results)
+                harness.receive(try XCTUnwrap(accepted), bytes)
+                harness.run(.milliseconds(200))
+            }
+            let expected: [ConnectionErrorCode: ErrorCode] = [
+                .tlsRequired: .tlsRequired, .authentication: .unauthenticated, .protocolUnsupported: .notSupported,
+            ]
+            XCTAssertEqual(harness.core.settingsRefusal?.code, expected[code])
+            XCTAssertEqual(harness.results.isEmpty, (expected[code] == nil))
+        }
     }
 
-    @Test func endpointThatIsDownMayAcceptLater() throws {
+    func testEndpointThatIsDownMayAcceptLater() throws {
         var harness = makeHarness()
         _ = try harness.acquire()
         failDials(&harness, for: .seconds(9)) { $0 == "n2:7402" ? nil : .tlsNotSpoken }
-        #expect(harness.results.isEmpty && harness.core.settingsRefusal == nil)
+        assertEmpty(harness.results)
+        XCTAssertNil(harness.core.settingsRefusal)
         // The message names the mistake, and the code lets the caller try again.
         let reason = harness.core.unreachableReason
-        #expect(reason.code == .unreachable && reason.message.contains("LEASEHOLD_TLS"))
+        XCTAssertEqual(reason.code, .unreachable)
+        assertContains(reason.message, "LEASEHOLD_TLS")
     }
 
-    @Test func laterRequestTriesTheSettingsAgain() throws {
+    func testLaterRequestTriesTheSettingsAgain() throws {
         var harness = makeHarness()
         _ = try harness.acquire()
         failDials(&harness, for: .seconds(1))
@@ -76,51 +82,55 @@ struct RefusedSettingsTests {
         let refused = harness.dials.removeLast()
         harness.core.dialFailed(refused.id, EndpointFailure(.tlsNotSpoken, "why"), now: harness.now)
         _ = harness.lead()
-        #expect(harness.results.count == 1 && harness.takeRequests().count == 1)
+        XCTAssertEqual(harness.results.count, 1)
+        XCTAssertEqual(harness.takeRequests().count, 1)
     }
 
-    @Test(arguments: [
-        (EndpointFailure.Cause.notListening, true, false, true), (.notListening, false, false, false),
-        (.notListening, true, true, false), (.wrongPort, false, false, true), (.wrongPort, false, true, false),
-    ])
-    func endpointsAreWrongOnlyBeforeTheFirstContact(
-        refusal: EndpointFailure.Cause, areDefault: Bool, wasReached: Bool, fails: Bool
-    ) throws {
-        var harness = ClientHarness {
-            ($0.failsWhenRefused, $0.connectsEagerly, $0.hasDefaultEndpoints) = (true, true, areDefault)
+    func testEndpointsAreWrongOnlyBeforeTheFirstContact() {
+        let cases: [(refusal: EndpointFailure.Cause, areDefault: Bool, wasReached: Bool, fails: Bool)] = [
+            (EndpointFailure.Cause.notListening, true, false, true), (.notListening, false, false, false),
+            (.notListening, true, true, false), (.wrongPort, false, false, true), (.wrongPort, false, true, false),
+        ]
+        forEachCase(cases) { refusal, areDefault, wasReached, fails in
+            var harness = ClientHarness {
+                ($0.failsWhenRefused, $0.connectsEagerly, $0.hasDefaultEndpoints) = (true, true, areDefault)
+            }
+            if wasReached {
+                let connection = harness.lead()
+                harness.core.closed(connection, now: harness.now)
+            }
+            _ = try harness.acquire()
+            failDials(&harness, for: fails ? .milliseconds(300) : .seconds(9)) { _ in refusal }
+            XCTAssertNotEqual(harness.results.isEmpty, fails)
         }
-        if wasReached {
-            let connection = harness.lead()
-            harness.core.closed(connection, now: harness.now)
+    }
+
+    func testOtherEndpointsDoNotHideTheReasonOfANode() {
+        forEachCase([EndpointFailure.Cause.notListening, .wrongPort], ClientHarness.addresses) {
+            (other: EndpointFailure.Cause, node: String) in
+            var harness = ClientHarness { ($0.failsWhenRefused, $0.hasDefaultEndpoints) = (true, true) }
+            _ = try harness.acquire()
+            failDials(&harness, for: .seconds(1)) { $0 == node ? .tlsRequired : other }
+            XCTAssertEqual(harness.results.count, 1)
+            XCTAssertEqual(harness.core.settingsRefusal?.code, .tlsRequired)
         }
-        _ = try harness.acquire()
-        failDials(&harness, for: fails ? .milliseconds(300) : .seconds(9)) { _ in refusal }
-        #expect(harness.results.isEmpty != fails)
     }
 
-    @Test(arguments: [EndpointFailure.Cause.notListening, .wrongPort], ClientHarness.addresses)
-    func otherEndpointsDoNotHideTheReasonOfANode(other: EndpointFailure.Cause, node: String) throws {
-        var harness = ClientHarness { ($0.failsWhenRefused, $0.hasDefaultEndpoints) = (true, true) }
-        _ = try harness.acquire()
-        failDials(&harness, for: .seconds(1)) { $0 == node ? .tlsRequired : other }
-        #expect(harness.results.count == 1 && harness.core.settingsRefusal?.code == .tlsRequired)
-    }
-
-    @Test func settingsThatHaveWorkedGetTimeForAReplacement() throws {
+    func testSettingsThatHaveWorkedGetTimeForAReplacement() throws {
         var harness = ClientHarness { ($0.failsWhenRefused, $0.connectsEagerly) = (true, true) }
         let connection = harness.lead()
         let held = try harness.holding(ttl: .seconds(60))
         let released = try harness.holding(11, "jobs/b", ttl: .seconds(60))
         _ = try harness.acquire("jobs/sent")
         harness.core.closed(connection, now: harness.now)
-        _ = try harness.core.release(try #require(released), now: harness.now)
+        _ = try harness.core.release(try XCTUnwrap(released), now: harness.now)
         harness.results.removeAll()
         let unsent = try harness.acquire("jobs/unsent")
         failDials(&harness, for: .milliseconds(2_900))
-        #expect(harness.results.isEmpty)
+        assertEmpty(harness.results)
         failDials(&harness, for: .seconds(2))
         // The acquire that was sent, the release and the lease continue.
-        #expect(harness.results.map(\.request) == [unsent])
-        #expect(harness.losses(of: try #require(held)).isEmpty)
+        XCTAssertEqual(harness.results.map(\.request), [unsent])
+        assertEmpty(harness.losses(of: try XCTUnwrap(held)))
     }
 }

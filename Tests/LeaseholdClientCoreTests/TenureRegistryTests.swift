@@ -2,7 +2,8 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 private final class TestTenure: ManagedTenure {
     let lease: LeaseHandle
@@ -23,7 +24,7 @@ private final class TestTenure: ManagedTenure {
     }
 }
 
-struct TenureRegistryTests {
+final class TenureRegistryTests: XCTestCase {
     /// A client of a single node, with its tenures.
     private final class Client {
         var harness: ClientHarness
@@ -45,8 +46,8 @@ struct TenureRegistryTests {
             progressTimeout: Nanoseconds? = nil, isAbandoned: Bool = false
         ) throws -> (tenure: TestTenure, isUsable: Bool) {
             let granted = try harness.holding(claim, "jobs/\(claim)", ttl: ttl)
-            let lease = try #require(granted)
-            let details = try #require(harness.core.lease(lease))
+            let lease = try XCTUnwrap(granted)
+            let details = try XCTUnwrap(harness.core.lease(lease))
             let tenure = TestTenure(
                 lease, details, isScoped: isScoped, progressTimeout: progressTimeout, now: harness.now)
             let isUsable = tenures.add(tenure, isAbandoned: isAbandoned, &harness.core, now: harness.now)
@@ -105,14 +106,14 @@ struct TenureRegistryTests {
         failures.map { $0.tenure.details.claim.rawValue }.sorted()
     }
 
-    @Test func releasesBeyondTheRequestLimitAreQueued() throws {
+    func testReleasesBeyondTheRequestLimitAreQueued() throws {
         let client = Client(requestLimit: 2)
-        for claim in UInt64(10)..<15 { #expect(try client.acquire(claim).isUsable) }
-        #expect(client.stop() == Array(repeating: .release, count: 5))
+        for claim in UInt64(10)..<15 { XCTAssertTrue(try client.acquire(claim).isUsable) }
+        XCTAssertEqual(client.stop(), Array(repeating: .release, count: 5))
         var released: Set<UInt64> = []
         for _ in 0..<5 where !client.isDone {
             let releases = client.takeReleases()
-            #expect((1...2).contains(releases.count))
+            assertContains((1...2), releases.count)
             for release in releases {
                 client.answer(release)
                 released.insert(release.claim.id.rawValue)
@@ -120,55 +121,60 @@ struct TenureRegistryTests {
             _ = client.takeTransitions()
             _ = client.sendQueuedReleases()
         }
-        #expect(client.isDone)
-        #expect(released == [10, 11, 12, 13, 14])
-        #expect(client.shutDown().isEmpty && client.takeFailures().isEmpty)
+        XCTAssertTrue(client.isDone)
+        XCTAssertEqual(released, [10, 11, 12, 13, 14])
+        assertEmpty(client.shutDown())
+        assertEmpty(client.takeFailures())
     }
 
     /// The cluster may still count the claim as held.
-    @Test func leaseThatExpiresWhileItsReleaseIsQueuedIsReleasedByClaim() throws {
+    func testLeaseThatExpiresWhileItsReleaseIsQueuedIsReleasedByClaim() throws {
         let client = Client(requestLimit: 1)
         for claim in UInt64(10)...11 { _ = try client.acquire(claim, ttl: .seconds(2)) }
         _ = client.stop()
-        let first = try #require(client.takeReleases().first)
+        let first = try XCTUnwrap(client.takeReleases().first)
         client.harness.runAnsweringPings(.seconds(3))
-        #expect(client.takeTransitions().contains(.lost(.expiredLocally)))
-        #expect(client.harness.core.managedLeaseCount == 0 && !client.isDone)
+        assertContains(client.takeTransitions(), .lost(.expiredLocally))
+        XCTAssertEqual(client.harness.core.managedLeaseCount, 0)
+        XCTAssertFalse(client.isDone)
         client.answer(first)
         _ = client.takeTransitions()
         let sent = client.sendQueuedReleases()
-        let second = try #require(client.takeReleases().last)
-        #expect(sent == 1 && second.claim.id != first.claim.id)
-        #expect(second.claim.name == "jobs/\(second.claim.id.rawValue)")
+        let second = try XCTUnwrap(client.takeReleases().last)
+        XCTAssertEqual(sent, 1)
+        XCTAssertNotEqual(second.claim.id, first.claim.id)
+        XCTAssertEqual(second.claim.name, "jobs/\(second.claim.id.rawValue)")
         client.harness.answer(second.request, .refused(.ended(.expired)))
         _ = client.takeTransitions()
-        #expect(client.isDone && client.takeFailures().isEmpty)
+        XCTAssertTrue(client.isDone)
+        assertEmpty(client.takeFailures())
     }
 
-    @Test func everyReleaseCompletesOrFailsOnce() throws {
+    func testEveryReleaseCompletesOrFailsOnce() throws {
         let client = Client(requestLimit: 2)
         for claim in UInt64(10)..<15 { _ = try client.acquire(claim) }
         _ = client.stop()
         let releases = client.takeReleases()
-        let answered = try #require(releases.first)
+        let answered = try XCTUnwrap(releases.first)
         client.answer(answered)
         _ = client.takeTransitions()
-        #expect(client.sendQueuedReleases() == 1)
+        XCTAssertEqual(client.sendQueuedReleases(), 1)
         client.harness.turn()
         client.harness.core.shutDown(now: client.harness.now)
         _ = client.takeTransitions()
-        #expect(client.shutDown().isEmpty)
+        assertEmpty(client.shutDown())
         let failures = client.takeFailures()
         let others = (10..<15).filter { $0 != answered.claim.id.rawValue }
-        #expect(claims(failures) == others)
-        #expect(failures.count { $0.failure == .neverSent } == 2)
-        #expect(failures.count { $0.failure == .unknown } == 2)
-        #expect(client.takeFailures().isEmpty && client.shutDown().isEmpty)
-        #expect(client.takeFailures().isEmpty)
+        XCTAssertEqual(claims(failures), others)
+        XCTAssertEqual(failures.count { $0.failure == .neverSent }, 2)
+        XCTAssertEqual(failures.count { $0.failure == .unknown }, 2)
+        assertEmpty(client.takeFailures())
+        assertEmpty(client.shutDown())
+        assertEmpty(client.takeFailures())
     }
 
     /// A driver that fails may never get the last results of its core.
-    @Test func releasesWithoutAResultAreReportedAsFailed() throws {
+    func testReleasesWithoutAResultAreReportedAsFailed() throws {
         let client = Client()
         let (awaited, left) = (try client.acquire(10).tenure, try client.acquire(11).tenure)
         let (forgotten, kept) = (try client.acquire(12).tenure, try client.acquire(13).tenure)
@@ -178,118 +184,126 @@ struct TenureRegistryTests {
         client.release(forgotten)
         _ = client.takeTransitions()
         // The driver resumes the waiting caller itself.
-        #expect(client.shutDown() == [kept.details])
+        XCTAssertEqual(client.shutDown(), [kept.details])
         let failures = client.takeFailures()
-        #expect(claims(failures) == [11, 12] && failures.allSatisfy { $0.failure == .unknown })
-        #expect(failures.map(\.wasAwaited) == failures.map { $0.tenure === left })
+        XCTAssertEqual(claims(failures), [11, 12])
+        assertAll(failures) { $0.failure == .unknown }
+        XCTAssertEqual(failures.map(\.wasAwaited), failures.map { $0.tenure === left })
     }
 
-    @Test func stoppingClientWaitsForNoLeaseThatIsLostOrBeingReleased() throws {
+    func testStoppingClientWaitsForNoLeaseThatIsLostOrBeingReleased() throws {
         let client = Client()
         let lost = try client.acquire(10, ttl: .seconds(2)).tenure
         let held = try client.acquire(11, ttl: .seconds(9)).tenure
-        #expect(client.tenures.lastWorkDeadline == held.validity.heldUntil)
+        XCTAssertEqual(client.tenures.lastWorkDeadline, held.validity.heldUntil)
         client.harness.run(.seconds(3))
-        #expect(client.takeTransitions().contains(.lost(.expiredLocally)))
+        assertContains(client.takeTransitions(), .lost(.expiredLocally))
         client.tenures.releaseLost(lost, &client.harness.core, now: client.harness.now)
-        #expect(client.harness.core.requestsInFlight == 1)
+        XCTAssertEqual(client.harness.core.requestsInFlight, 1)
         _ = client.stop()
         _ = client.takeTransitions()
-        #expect(client.harness.core.requestsInFlight == 1 && client.tenures.isReleasing(held))
-        #expect(client.tenures.lastWorkDeadline == .zero && client.takeFailures().isEmpty)
+        XCTAssertEqual(client.harness.core.requestsInFlight, 1)
+        XCTAssertTrue(client.tenures.isReleasing(held))
+        XCTAssertEqual(client.tenures.lastWorkDeadline, .zero)
+        assertEmpty(client.takeFailures())
     }
 
-    @Test func answerOfAnotherRequestLeavesTheOutcomeOfAReleaseUnknown() {
-        #expect(ReleaseFailure(.done(.outcome(.renewed))) == .unexpectedAnswer)
+    func testAnswerOfAnotherRequestLeavesTheOutcomeOfAReleaseUnknown() {
+        XCTAssertEqual(ReleaseFailure(.done(.outcome(.renewed))), .unexpectedAnswer)
     }
 
-    @Test func refusedReleaseFailsUnlessTheClaimHasEnded() throws {
+    func testRefusedReleaseFailsUnlessTheClaimHasEnded() throws {
         let client = Client()
         for (claim, error) in [(UInt64(10), LeaseError.claimUnknown), (11, .ended(.revoked)), (12, .ended(.expired))] {
             client.release(try client.acquire(claim).tenure)
-            let release = try #require(client.takeReleases().first)
+            let release = try XCTUnwrap(client.takeReleases().first)
             client.harness.answer(release.request, .refused(error))
             _ = client.takeTransitions()
         }
         let failures = client.takeFailures()
-        #expect(claims(failures) == [10] && failures.first?.failure == .refused(.claimUnknown))
+        XCTAssertEqual(claims(failures), [10])
+        XCTAssertEqual(failures.first?.failure, .refused(.claimUnknown))
     }
 
     /// Nobody uses the lease any more, so that others must get it soon.
-    @Test func leaseIsNotRenewedAfterItsReleaseFailed() throws {
+    func testLeaseIsNotRenewedAfterItsReleaseFailed() throws {
         let client = Client(requestLimit: 1)
         let (tenure, other) = (try client.acquire(10).tenure, try client.acquire(11).tenure)
         _ = try client.harness.core.get(name: "jobs/x", timeout: .seconds(60), now: client.harness.now)
         client.release(tenure)
         let failures = client.takeFailures()
-        #expect(claims(failures) == [10] && failures.first?.failure == .notSubmitted(.tooManyRequests))
-        #expect(throws: SubmissionError.tooManyRequests) {
+        XCTAssertEqual(claims(failures), [10])
+        XCTAssertEqual(failures.first?.failure, .notSubmitted(.tooManyRequests))
+        assertThrows(SubmissionError.tooManyRequests) {
             try client.tenures.release(other, timeout: nil, &client.harness.core, now: client.harness.now)
         }
         client.harness.run(.seconds(30))
-        #expect(client.takeTransitions() == [.lost(.expiredLocally), .lost(.expiredLocally)])
+        XCTAssertEqual(client.takeTransitions(), [.lost(.expiredLocally), .lost(.expiredLocally)])
         let renewals = client.harness.takeRequests().filter { if case .renew = $0.command { true } else { false } }
-        #expect(renewals.isEmpty)
+        assertEmpty(renewals)
     }
 
-    @Test func trap66_grantOfAnAbandonedCallIsReleased() throws {
+    func testTrap66_grantOfAnAbandonedCallIsReleased() throws {
         let client = Client()
-        #expect(try !client.acquire(10, isAbandoned: true).isUsable)
+        XCTAssertFalse(try client.acquire(10, isAbandoned: true).isUsable)
         _ = client.stop()
         let releases = client.takeReleases()
-        #expect(releases.map(\.claim) == [ClaimReference(id: ClaimID(10), name: "jobs/10")])
+        XCTAssertEqual(releases.map(\.claim), [ClaimReference(id: ClaimID(10), name: "jobs/10")])
     }
 
-    @Test func stoppingClientAcquiresNothing() throws {
+    func testStoppingClientAcquiresNothing() throws {
         let client = Client()
         let acquire = try client.harness.acquire("jobs/late")
         _ = client.stop()
         client.harness.turn()
-        #expect(client.harness.results.last?.request == acquire && client.harness.results.last?.result == .unknown)
-        #expect(throws: SubmissionError.shutDown) { try client.harness.acquire("jobs/later") }
+        XCTAssertEqual(client.harness.results.last?.request, acquire)
+        XCTAssertEqual(client.harness.results.last?.result, .unknown)
+        assertThrows(SubmissionError.shutDown) { try client.harness.acquire("jobs/later") }
         // The acquire may have been granted, and must be cancelled before the client ends.
-        #expect(!client.isDone)
+        XCTAssertFalse(client.isDone)
     }
 
-    @Test func trap60_stopDoesNotReleaseALeaseWithRunningWork() throws {
+    func testTrap60_stopDoesNotReleaseALeaseWithRunningWork() throws {
         let client = Client()
         let working = try client.acquire(10, isScoped: true).tenure
-        #expect(!working.withValidity { validity, now in validity.beginWork(now: now) })
+        XCTAssertFalse(working.withValidity { validity, now in validity.beginWork(now: now) })
         let beginning = try client.acquire(11, isScoped: true).tenure
         _ = try client.acquire(12)
-        #expect(client.stop() == [.cancelWork, .leaveToOwner, .release])
-        #expect(beginning.withValidity { validity, now in validity.beginWork(now: now) })
-        #expect(client.takeReleases().map(\.claim.name) == ["jobs/12"])
+        XCTAssertEqual(client.stop(), [.cancelWork, .leaveToOwner, .release])
+        XCTAssertTrue(beginning.withValidity { validity, now in validity.beginWork(now: now) })
+        XCTAssertEqual(client.takeReleases().map(\.claim.name), ["jobs/12"])
         working.now = client.harness.now
-        #expect(working.withValidity { validity, now in validity.finishWork(now: now) } == nil)
+        XCTAssertNil(working.withValidity { validity, now in validity.finishWork(now: now) })
         client.release(working)
-        #expect(client.takeReleases().map(\.claim.name) == ["jobs/10"])
+        XCTAssertEqual(client.takeReleases().map(\.claim.name), ["jobs/10"])
     }
 
     /// The process was paused between the grant and the work, and the client's thread has not noticed yet.
-    @Test func trap59_workIsCancelledIfTheLeaseExpiredBeforeItBegan() throws {
+    func testTrap59_workIsCancelledIfTheLeaseExpiredBeforeItBegan() throws {
         let client = Client()
         let tenure = try client.acquire(10, isScoped: true).tenure
         tenure.now = client.harness.now + .seconds(30)
-        #expect(tenure.withValidity { validity, now in validity.beginWork(now: now) })
+        XCTAssertTrue(tenure.withValidity { validity, now in validity.beginWork(now: now) })
     }
 
-    @Test func trap60_tenureSeenAsExpiredIsNotRenewed() throws {
+    func testTrap60_tenureSeenAsExpiredIsNotRenewed() throws {
         let client = Client()
         let tenure = try client.acquire(10, progressTimeout: .seconds(60)).tenure
         client.harness.run(.milliseconds(5_500))
         let requests = client.harness.takeRequests()
-        let renewal = try #require(requests.last)
+        let renewal = try XCTUnwrap(requests.last)
         // The clock of the work is ahead.
         tenure.now = client.harness.now + .seconds(30)
-        #expect(tenure.withValidity { validity, now in validity.recordCheck(now: now).0 } == .ended(.expiredLocally))
+        XCTAssertEqual(
+            tenure.withValidity { validity, now in validity.recordCheck(now: now).0 }, .ended(.expiredLocally))
         client.harness.extend(renewal, tokens: [10], for: .seconds(15))
-        #expect(client.takeTransitions() == [.expired])
+        XCTAssertEqual(client.takeTransitions(), [.expired])
         // An earlier check by the work does not extend the renewal.
         client.tenures.updateWorkDeadline(of: tenure, &client.harness.core, now: client.harness.now)
         client.harness.run(.seconds(20))
         let others = client.harness.takeRequests()
-        #expect(others.isEmpty)
-        #expect(client.takeTransitions().count == 1 && client.tenures.all.isEmpty)
+        assertEmpty(others)
+        XCTAssertEqual(client.takeTransitions().count, 1)
+        assertEmpty(client.tenures.all)
     }
 }

@@ -1,8 +1,8 @@
 import LeaseholdBase
 import LeaseholdClientCore
-import Testing
+import XCTest
 
-struct TenureValidityTests {
+final class TenureValidityTests: XCTestCase {
     // `#expect` does not support mutating calls.
     private func status(_ validity: inout TenureValidity, at milliseconds: UInt64) -> TenureValidity.Status {
         validity.status(now: time(milliseconds))
@@ -10,55 +10,68 @@ struct TenureValidityTests {
 
     private func time(_ milliseconds: UInt64) -> MonotonicTime { MonotonicTime(milliseconds * 1_000_000) }
 
-    @Test func trap59_expiredTenureIsNeverRevived() {
+    func testTrap59_expiredTenureIsNeverRevived() {
         var validity = TenureValidity(heldUntil: time(100), now: time(0))
         let (before, isExtended) = (status(&validity, at: 99), validity.extend(until: time(200), now: time(99)))
-        #expect(before == .held(until: time(100)) && isExtended)
+        XCTAssertEqual(before, .held(until: time(100)))
+        XCTAssertTrue(isExtended)
         let over = status(&validity, at: 200)
         let isRevived = validity.extend(until: time(900), now: time(201))
         let after = status(&validity, at: 201)
-        #expect(over == .ended(.expiredLocally) && !isRevived && after == .ended(.expiredLocally))
+        XCTAssertEqual(over, .ended(.expiredLocally))
+        XCTAssertFalse(isRevived)
+        XCTAssertEqual(after, .ended(.expiredLocally))
         let (first, second) = (validity.finish(.expired), validity.finish(.restored))
-        #expect(first && !second && validity.endReason == .expired)
+        XCTAssertTrue(first)
+        XCTAssertFalse(second)
+        XCTAssertEqual(validity.endReason, .expired)
     }
 
-    @Test func olderConfirmationDoesNotShortenTheValidity() {
+    func testOlderConfirmationDoesNotShortenTheValidity() {
         var validity = TenureValidity(heldUntil: time(100), now: time(0))
         let isExtended = validity.extend(until: time(50), now: time(10))
-        #expect(isExtended && validity.heldUntil == time(100))
+        XCTAssertTrue(isExtended)
+        XCTAssertEqual(validity.heldUntil, time(100))
     }
 
-    @Test func trap52_renewalLimitFollowsTheLastCheck() {
+    func testTrap52_renewalLimitFollowsTheLastCheck() {
         var validity = TenureValidity(heldUntil: time(1_000), progressTimeout: .milliseconds(80), now: time(0))
-        #expect(validity.renewalLimit == time(90))
+        XCTAssertEqual(validity.renewalLimit, time(90))
         let early = validity.recordCheck(now: time(9))
-        #expect(early.0 == .held(until: time(1_000)) && !early.mustReport)
+        XCTAssertEqual(early.0, .held(until: time(1_000)))
+        XCTAssertFalse(early.mustReport)
         let due = validity.recordCheck(now: time(10))
-        #expect(due.mustReport && validity.renewalLimit == time(100))
-        #expect(validity.refinedReason(.expired, now: time(99)) == .expired)
-        #expect(validity.refinedReason(.expired, now: time(100)) == .hung)
-        #expect(validity.refinedReason(.restored, now: time(100)) == .restored)
+        XCTAssertTrue(due.mustReport)
+        XCTAssertEqual(validity.renewalLimit, time(100))
+        XCTAssertEqual(validity.refinedReason(.expired, now: time(99)), .expired)
+        XCTAssertEqual(validity.refinedReason(.expired, now: time(100)), .hung)
+        XCTAssertEqual(validity.refinedReason(.restored, now: time(100)), .restored)
     }
 
-    @Test func releaseAfterTheDeadlineIsALoss() {
+    func testReleaseAfterTheDeadlineIsALoss() {
         var (held, lost) = (
             TenureValidity(heldUntil: time(100), now: time(0)), TenureValidity(heldUntil: time(100), now: time(0))
         )
         let (inTime, late) = (held.release(now: time(99)), lost.release(now: time(100)))
-        #expect(inTime && held.endReason == .released && held.isReleased)
-        #expect(!late && lost.endReason == nil)
+        XCTAssertTrue(inTime)
+        XCTAssertEqual(held.endReason, .released)
+        XCTAssertTrue(held.isReleased)
+        XCTAssertFalse(late)
+        XCTAssertNil(lost.endReason)
         lost.isDropped = true
-        #expect(lost.refinedReason(.expired, now: time(100)) == .dropped)
-        #expect(lost.refinedReason(.restored, now: time(100)) == .restored)
+        XCTAssertEqual(lost.refinedReason(.expired, now: time(100)), .dropped)
+        XCTAssertEqual(lost.refinedReason(.restored, now: time(100)), .restored)
     }
 
-    @Test func releaseIsNoLoss() {
+    func testReleaseIsNoLoss() {
         var validity = TenureValidity(heldUntil: time(100), now: time(0))
         let isFinished = validity.finish(.released, isReleased: true)
         let givenBack = validity.finishWork(now: time(5_000))
-        #expect(isFinished && givenBack == nil)
+        XCTAssertTrue(isFinished)
+        XCTAssertNil(givenBack)
         var lost = TenureValidity(heldUntil: time(100), now: time(0))
         let (inTime, late) = (lost.finishWork(now: time(99)), lost.finishWork(now: time(100)))
-        #expect(inTime == nil && late == .expiredLocally)
+        XCTAssertNil(inTime)
+        XCTAssertEqual(late, .expiredLocally)
     }
 }

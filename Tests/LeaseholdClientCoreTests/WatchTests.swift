@@ -4,10 +4,11 @@ import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdReplica
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// Watches of a client. The test plays the nodes.
-struct WatchTests {
+final class WatchTests: XCTestCase {
     private static func event(_ index: UInt64, _ ordinal: UInt32 = 0, name: String = "jobs/a") -> WatchedEvent {
         WatchedEvent(
             kind: .granted, position: EventPosition(index: LogIndex(index), ordinal: ordinal), name: name,
@@ -45,13 +46,13 @@ struct WatchTests {
     private func serve(
         _ harness: inout ClientHarness, topic: UInt64, leader: UInt64? = 1
     ) throws -> (connection: ConnectionID, node: UInt64, behind: EventPosition?, watch: CorrelationID) {
-        let address = try #require(harness.dials.last?.address)
+        let address = try XCTUnwrap(harness.dials.last?.address)
         let node = UInt64((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1)
         let accepted = harness.accept(address)
-        let connection = try #require(accepted)
+        let connection = try XCTUnwrap(accepted)
         harness.welcome(connection, node: node, leader: leader)
         let sent = harness.takeRequests().last { $0.operation == .watch }
-        let request = try #require(sent)
+        let request = try XCTUnwrap(sent)
         let position = try WatchRequest(decoding: request.body.span.bytes).position
         var answer: [UInt8] = []
         WatchStartedResponse(topic: topic, position: position ?? .end(of: LogIndex(10)))
@@ -77,31 +78,33 @@ struct WatchTests {
         }
     }
 
-    @Test(arguments: [true, false])
-    func positionFromTheFutureMakesANodeLagOnlyIfItIsTrusted(isTrusted: Bool) throws {
-        var harness = ClientHarness { $0.trustsWatchPositions = isTrusted }
-        let watch = try harness.core.watch(.prefix("jobs/"), after: .end(of: LogIndex(999)), now: harness.now)
-        harness.turn()
-        let served = try serve(&harness, topic: 4)
-        harness.run(.seconds(1))
-        harness.receive(served.connection, mark(10))
-        #expect((harness.core.confirmedAt(watch) == harness.now) != isTrusted)
+    func testPositionFromTheFutureMakesANodeLagOnlyIfItIsTrusted() {
+        forEachCase([true, false]) { isTrusted in
+            var harness = ClientHarness { $0.trustsWatchPositions = isTrusted }
+            let watch = try harness.core.watch(.prefix("jobs/"), after: .end(of: LogIndex(999)), now: harness.now)
+            harness.turn()
+            let served = try serve(&harness, topic: 4)
+            harness.run(.seconds(1))
+            harness.receive(served.connection, mark(10))
+            XCTAssertNotEqual((harness.core.confirmedAt(watch) == harness.now), isTrusted)
+        }
     }
 
-    @Test func watchIsConfirmedOnlyWhileItIsServedAndHasAllEvents() throws {
+    func testWatchIsConfirmedOnlyWhileItIsServedAndHasAllEvents() throws {
         var harness = ClientHarness()
         let served = try harness.core.watch(.prefix("jobs/"), now: harness.now)
         harness.turn()
         let connection = try serve(&harness, topic: 4).connection
         let refused = try harness.core.watch(.prefix("other/"), now: harness.now)
         harness.turn()
-        harness.refuse(try #require(harness.takeRequests().last), Refusal(.overloaded, retryAfter: .seconds(5)))
+        harness.refuse(try XCTUnwrap(harness.takeRequests().last), Refusal(.overloaded, retryAfter: .seconds(5)))
         harness.receive(connection, mark(10))
         let confirmedAt = harness.now
-        #expect(harness.core.confirmedAt(served) == confirmedAt && harness.core.confirmedAt(refused) == .zero)
+        XCTAssertEqual(harness.core.confirmedAt(served), confirmedAt)
+        XCTAssertEqual(harness.core.confirmedAt(refused), .zero)
         harness.run(.seconds(1))
         harness.receive(connection, mark(11, applied: 12))
-        #expect(harness.core.confirmedAt(served) == confirmedAt)
+        XCTAssertEqual(harness.core.confirmedAt(served), confirmedAt)
     }
 
     /// Starts three watches of one topic, in a client that serves only one of them in each turn.
@@ -125,27 +128,27 @@ struct WatchTests {
         try frame([event(11)], topic: 4, from: .end(of: LogIndex(10)), through: .end(of: LogIndex(11)))
     }
 
-    @Test func eventsBeyondTheLimitOfATurnWaitAndProgressDoesNotOvertakeThem() throws {
+    func testEventsBeyondTheLimitOfATurnWaitAndProgressDoesNotOvertakeThem() throws {
         var (harness, watches, connection) = try crowded()
         let receivedAt = harness.now
         harness.receive(connection, try Self.nextFrame() + mark(20))
         for _ in 0..<2 {
-            #expect(reportedEvents(&harness) == [Self.event(11)])
-            #expect(harness.core.position(of: watches[2]) == .end(of: LogIndex(10)))
-            #expect(harness.core.deadline == harness.now + Nanoseconds(1))
+            XCTAssertEqual(reportedEvents(&harness), [Self.event(11)])
+            XCTAssertEqual(harness.core.position(of: watches[2]), .end(of: LogIndex(10)))
+            XCTAssertEqual(harness.core.deadline, harness.now + Nanoseconds(1))
             harness.now = harness.core.deadline
             harness.turn()
         }
-        #expect(reportedEvents(&harness) == [Self.event(11)])
-        #expect(harness.core.position(of: watches[2]) == .end(of: LogIndex(20)))
-        #expect(harness.core.confirmedAt(watches[2]) == receivedAt)
+        XCTAssertEqual(reportedEvents(&harness), [Self.event(11)])
+        XCTAssertEqual(harness.core.position(of: watches[2]), .end(of: LogIndex(20)))
+        XCTAssertEqual(harness.core.confirmedAt(watches[2]), receivedAt)
     }
 
-    @Test func answerThatWaitsBehindEventsIsNoSilenceOfTheNode() throws {
+    func testAnswerThatWaitsBehindEventsIsNoSilenceOfTheNode() throws {
         var (harness, _, connection) = try crowded()
         let added = try harness.core.watch(.prefix("other/"), now: harness.now)
         harness.turn()
-        let request = try #require(harness.takeRequests().last)
+        let request = try XCTUnwrap(harness.takeRequests().last)
         var bytes = try Self.nextFrame()
         WatchStartedResponse(topic: 5, position: .end(of: LogIndex(11)))
             .encodeFrame(harness.makeHeader(request, .watchStarted), into: &bytes)
@@ -153,10 +156,11 @@ struct WatchTests {
         harness.now = harness.now + .seconds(4)
         harness.receive(connection, mark(20))
         harness.turn()
-        #expect(reportedEvents(&harness).count == 3 && harness.core.position(of: added) == .end(of: LogIndex(20)))
+        XCTAssertEqual(reportedEvents(&harness).count, 3)
+        XCTAssertEqual(harness.core.position(of: added), .end(of: LogIndex(20)))
     }
 
-    @Test func nodeThatIgnoresItsWindowIsDisconnectedAndNoEventIsSkipped() throws {
+    func testNodeThatIgnoresItsWindowIsDisconnectedAndNoEventIsSkipped() throws {
         var (harness, watches, connection) = try crowded()
         var large: [UInt8] = []
         let start = WatchedEvents.beginFrame(topic: 5, after: .zero, in: &large)
@@ -166,123 +170,133 @@ struct WatchTests {
         for _ in 0..<64 { bytes += large }
         harness.receive(connection, bytes)
         harness.turn()
-        #expect(harness.closed == [connection] && reportedEvents(&harness).count == 1)
-        #expect(harness.core.position(of: watches[2]) == .end(of: LogIndex(10)))
+        XCTAssertEqual(harness.closed, [connection])
+        XCTAssertEqual(reportedEvents(&harness).count, 1)
+        XCTAssertEqual(harness.core.position(of: watches[2]), .end(of: LogIndex(10)))
     }
 
     /// The direction toward the node may be stalled.
-    @Test func progressOfAWatchDoesNotExcuseAnUnansweredRequest() throws {
+    func testProgressOfAWatchDoesNotExcuseAnUnansweredRequest() throws {
         var harness = ClientHarness()
         _ = try harness.core.get(name: "a", now: harness.now)
         harness.turn()
         let connection = harness.lead()
         harness.run(.milliseconds(500))
         harness.receive(connection, mark(10))
-        #expect(harness.core.knownLeader != nil)
+        XCTAssertNotNil(harness.core.knownLeader)
         harness.run(.milliseconds(600))
-        #expect(harness.core.knownLeader == nil && !harness.dials.isEmpty)
+        XCTAssertNil(harness.core.knownLeader)
+        XCTAssertFalse(harness.dials.isEmpty)
     }
 
-    @Test func clientWithoutWorkOpensNoConnection() {
+    func testClientWithoutWorkOpensNoConnection() {
         var harness = ClientHarness()
         harness.run(.seconds(60))
-        #expect(harness.dials.isEmpty && harness.core.deadline == .never)
+        assertEmpty(harness.dials)
+        XCTAssertEqual(harness.core.deadline, .never)
     }
 
-    @Test func watchContinuesAtAnotherNodeFromItsPosition() throws {
+    func testWatchContinuesAtAnotherNodeFromItsPosition() throws {
         var harness = ClientHarness()
         let watch = try harness.core.watch(.prefix("jobs/"), now: harness.now)
         harness.turn()
         let first = try serve(&harness, topic: 4)
-        #expect(first.behind == nil)
-        #expect(harness.watchUpdates.map(\.update) == [.begins(after: .end(of: LogIndex(10)), isResync: false)])
+        XCTAssertNil(first.behind)
+        XCTAssertEqual(harness.watchUpdates.map(\.update), [.begins(after: .end(of: LogIndex(10)), isResync: false)])
         harness.watchUpdates.removeAll()
         let (ten, twelve) = (EventPosition.end(of: LogIndex(10)), EventPosition(index: LogIndex(12), ordinal: 0))
         harness.receive(
             first.connection,
             try Self.frame([Self.event(11), Self.event(12)], topic: 4, from: ten, through: twelve))
-        #expect(reportedEvents(&harness).map(\.position.index.rawValue) == [11, 12])
+        XCTAssertEqual(reportedEvents(&harness).map(\.position.index.rawValue), [11, 12])
         harness.core.closed(first.connection, now: harness.now)
         harness.turn()
         let second = try serve(&harness, topic: 7)
-        #expect(second.node != first.node && second.behind == twelve)
+        XCTAssertNotEqual(second.node, first.node)
+        XCTAssertEqual(second.behind, twelve)
         // The frame begins before the position of the watch. Only later events are reported.
         let later = EventPosition(index: LogIndex(14), ordinal: 0)
         harness.receive(
             second.connection,
             try Self.frame([Self.event(12), Self.event(14)], topic: 7, from: ten, through: later))
-        #expect(reportedEvents(&harness).map(\.position.index.rawValue) == [14])
+        XCTAssertEqual(reportedEvents(&harness).map(\.position.index.rawValue), [14])
         // Frames after a gap, and frames of another topic, are ignored.
         let end = EventPosition.end(of: LogIndex(20))
         harness.receive(
             second.connection,
             try Self.frame([Self.event(20)], topic: 7, from: .end(of: LogIndex(19)), through: end))
         harness.receive(second.connection, try Self.frame([Self.event(15)], topic: 8, from: later, through: end))
-        #expect(reportedEvents(&harness).isEmpty && harness.core.position(of: watch) == later)
+        assertEmpty(reportedEvents(&harness))
+        XCTAssertEqual(harness.core.position(of: watch), later)
         harness.receive(second.connection, mark(17))
-        #expect(harness.core.position(of: watch) == .end(of: LogIndex(17)))
+        XCTAssertEqual(harness.core.position(of: watch), .end(of: LogIndex(17)))
     }
 
-    @Test func watchesMoveAwayFromASilentOrIsolatedNode() throws {
+    func testWatchesMoveAwayFromASilentOrIsolatedNode() throws {
         var harness = ClientHarness()
         _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
         harness.turn()
         let first = try serve(&harness, topic: 1)
         harness.run(.seconds(4))
         let second = try serve(&harness, topic: 1)
-        #expect(second.node != first.node)
+        XCTAssertNotEqual(second.node, first.node)
         harness.receive(second.connection, mark(10, silence: .seconds(60)))
-        #expect(harness.core.watchServer == nil)
+        XCTAssertNil(harness.core.watchServer)
         harness.turn()
         let third = try serve(&harness, topic: 1)
-        #expect(third.node != second.node)
+        XCTAssertNotEqual(third.node, second.node)
         for _ in 0..<20 {
             harness.run(.seconds(1))
             harness.receive(third.connection, mark(10))
         }
-        #expect(harness.core.watchServer == NodeID(third.node))
+        XCTAssertEqual(harness.core.watchServer, NodeID(third.node))
     }
 
-    @Test(arguments: [nil, 1, 2] as [UInt64?]) func discardedEventsRequireAResync(leader: UInt64?) throws {
-        var harness = ClientHarness()
-        let old = EventPosition.end(of: LogIndex(2))
-        let watches = try ["jobs/a", "jobs/b"].map { try harness.core.watch(.name($0), after: old, now: harness.now) }
-        harness.turn()
-        var visited: Set<String> = []
-        for _ in 0..<3 {
-            let address = try #require(harness.dials.last?.address)
-            let accepted = harness.accept(address)
-            let connection = try #require(accepted)
-            harness.welcome(
-                connection, node: UInt64((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1), leader: leader)
-            visited.insert(address)
-            let sent = harness.takeRequests().filter { $0.operation == .watch }
-            #expect(sent.count == 2)
-            var bytes: [UInt8] = []
-            for request in sent {
-                WatchStartedResponse(topic: 0, position: old).encodeFrame(
-                    harness.makeHeader(request, .watchStarted), into: &bytes)
-                ServerPush.encodeFrame(compacted: request.correlation, floor: .end(of: LogIndex(50)), into: &bytes)
+    func testDiscardedEventsRequireAResync() {
+        forEachCase([nil, 1, 2] as [UInt64?]) { leader in
+            var harness = ClientHarness()
+            let old = EventPosition.end(of: LogIndex(2))
+            let watches = try ["jobs/a", "jobs/b"].map {
+                try harness.core.watch(.name($0), after: old, now: harness.now)
             }
-            #expect(harness.watchUpdates.isEmpty)
-            harness.receive(connection, bytes)
             harness.turn()
+            var visited: Set<String> = []
+            for _ in 0..<3 {
+                let address = try XCTUnwrap(harness.dials.last?.address)
+                let accepted = harness.accept(address)
+                let connection = try XCTUnwrap(accepted)
+                harness.welcome(
+                    connection, node: UInt64((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1), leader: leader
+                )
+                visited.insert(address)
+                let sent = harness.takeRequests().filter { $0.operation == .watch }
+                XCTAssertEqual(sent.count, 2)
+                var bytes: [UInt8] = []
+                for request in sent {
+                    WatchStartedResponse(topic: 0, position: old).encodeFrame(
+                        harness.makeHeader(request, .watchStarted), into: &bytes)
+                    ServerPush.encodeFrame(compacted: request.correlation, floor: .end(of: LogIndex(50)), into: &bytes)
+                }
+                assertEmpty(harness.watchUpdates)
+                harness.receive(connection, bytes)
+                harness.turn()
+            }
+            XCTAssertEqual(visited.count, 3, "each of them was sent")
+            // The last node starts the watches with the current events.
+            for sent in harness.takeRequests().filter({ $0.operation == .watch }) {
+                XCTAssertNil(try WatchRequest(decoding: sent.body.span.bytes).position)
+                var bytes: [UInt8] = []
+                WatchStartedResponse(topic: 3, position: .end(of: LogIndex(60)))
+                    .encodeFrame(harness.makeHeader(sent, .watchStarted), into: &bytes)
+                harness.receive(sent.connection, bytes)
+            }
+            XCTAssertEqual(harness.watchUpdates.map(\.watch), watches)
+            assertAll(harness.watchUpdates) { $0.update == .begins(after: .end(of: LogIndex(60)), isResync: true) }
         }
-        #expect(visited.count == 3, "each of them was sent")
-        // The last node starts the watches with the current events.
-        for sent in harness.takeRequests().filter({ $0.operation == .watch }) {
-            #expect(try WatchRequest(decoding: sent.body.span.bytes).position == nil)
-            var bytes: [UInt8] = []
-            WatchStartedResponse(topic: 3, position: .end(of: LogIndex(60)))
-                .encodeFrame(harness.makeHeader(sent, .watchStarted), into: &bytes)
-            harness.receive(sent.connection, bytes)
-        }
-        #expect(harness.watchUpdates.map(\.watch) == watches)
-        #expect(harness.watchUpdates.allSatisfy { $0.update == .begins(after: .end(of: LogIndex(60)), isResync: true) })
     }
 
     /// Watches of the same leases share frames, but the node tracks the position of each watch.
-    @Test func trap54_watchAheadOfItsNodeNeedsNoResync() throws {
+    func testTrap54_watchAheadOfItsNodeNeedsNoResync() throws {
         var harness = ClientHarness()
         _ = try harness.core.watch(.prefix("jobs/"), now: harness.now)
         harness.turn()
@@ -295,12 +309,12 @@ struct WatchTests {
         harness.receive(served.connection, bytes)
         harness.run(.milliseconds(10))
         let sent = harness.takeRequests().last { $0.operation == .watch }
-        let request = try #require(sent)
-        #expect(try WatchRequest(decoding: request.body.span.bytes).position == thirty)
-        #expect(harness.watchUpdates.isEmpty)
+        let request = try XCTUnwrap(sent)
+        XCTAssertEqual(try WatchRequest(decoding: request.body.span.bytes).position, thirty)
+        assertEmpty(harness.watchUpdates)
     }
 
-    @Test func watchMovesToTheLeaderAfterTwoFailures() throws {
+    func testWatchMovesToTheLeaderAfterTwoFailures() throws {
         // The first two nodes were removed from the cluster, and know no leader.
         var harness = ClientHarness(endpoints: ["n1:7401", "n2:7402", "n3:7403"])
         _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
@@ -311,10 +325,11 @@ struct WatchTests {
             harness.turn()
         }
         harness.run(.seconds(1))
-        #expect(harness.dials.count >= 3 && harness.core.watchServer == nil)
+        XCTAssertGreaterThanOrEqual(harness.dials.count, 3)
+        XCTAssertNil(harness.core.watchServer)
     }
 
-    @Test func receivedWatchBytesAreAcknowledged() throws {
+    func testReceivedWatchBytesAreAcknowledged() throws {
         var harness = ClientHarness()
         _ = try harness.core.watch(.prefix(""), now: harness.now)
         harness.turn()
@@ -322,10 +337,10 @@ struct WatchTests {
         let frame = try Self.frame(
             [Self.event(11)], topic: 1, from: .end(of: LogIndex(10)), through: .end(of: LogIndex(11)))
         harness.receive(served.connection, frame)
-        #expect(harness.acknowledgedBytes.isEmpty)
+        assertEmpty(harness.acknowledgedBytes)
         harness.receive(served.connection, mark(11))
-        #expect(harness.acknowledgedBytes == [UInt64(frame.count)])
+        XCTAssertEqual(harness.acknowledgedBytes, [UInt64(frame.count)])
         harness.receive(served.connection, mark(12))
-        #expect(harness.acknowledgedBytes.count == 1)
+        XCTAssertEqual(harness.acknowledgedBytes.count, 1)
     }
 }

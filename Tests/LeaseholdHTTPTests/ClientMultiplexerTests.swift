@@ -2,11 +2,12 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdHTTP
 
-struct ClientMultiplexerTests {
+final class ClientMultiplexerTests: XCTestCase {
     /// A multiplexer whose clients each have a read to send. The test plays the only node.
     private struct Scene {
         typealias Frame = (channel: UInt64?, kind: FrameKind, body: [UInt8])
@@ -76,7 +77,8 @@ struct ClientMultiplexerTests {
             let bytes = header + frame
             let partial = clients.received(connection, bytes.span.bytes.extracting(0..<bytes.count - 1), now: now)
             let whole = clients.received(connection, bytes.span.bytes, now: now)
-            #expect(partial == 0 && whole == bytes.count)
+            XCTAssertEqual(partial, 0)
+            XCTAssertEqual(whole, bytes.count)
         }
 
         /// Answers hellos and pings, and runs a turn.
@@ -94,26 +96,30 @@ struct ClientMultiplexerTests {
         func count(_ kind: FrameKind) -> Int { frames.count { $0.kind == kind } }
     }
 
-    @Test func identitiesShareOneConnectionAndOpenTheirChannelsInBatches() throws {
+    func testIdentitiesShareOneConnectionAndOpenTheirChannelsInBatches() throws {
         var scene = try Scene(identities: 100)
         try scene.answer()
-        #expect(scene.count(.clientHello) == 64 && scene.count(.ping) == 1)
+        XCTAssertEqual(scene.count(.clientHello), 64)
+        XCTAssertEqual(scene.count(.ping), 1)
         try scene.answer()
-        #expect(scene.count(.clientHello) == 36 && scene.count(.request) == 64)
-        #expect(scene.dialCount == 1 && Set(scene.channels.values).count == 100)
-        #expect(scene.frames.allSatisfy { ($0.channel == nil) == ($0.kind == .ping) })
+        XCTAssertEqual(scene.count(.clientHello), 36)
+        XCTAssertEqual(scene.count(.request), 64)
+        XCTAssertEqual(scene.dialCount, 1)
+        XCTAssertEqual(Set(scene.channels.values).count, 100)
+        assertAll(scene.frames) { ($0.channel == nil) == ($0.kind == .ping) }
     }
 
-    @Test func turnRunsOnlyTheClientThatIsConcerned() throws {
+    func testTurnRunsOnlyTheClientThatIsConcerned() throws {
         var scene = try Scene(identities: 20)
         for _ in 0..<3 { try scene.answer() }
         scene.send(on: scene.channels[7], ConnectionErrorMessage(code: .authentication, message: "no").encodeFrame)
         try scene.turn()
-        #expect(scene.clients.usedClients == [7] && scene.closeCount == 0)
-        #expect(scene.clients.cores.indices.filter { scene.clients.cores[$0].identityRefusal != nil } == [7])
+        XCTAssertEqual(scene.clients.usedClients, [7])
+        XCTAssertEqual(scene.closeCount, 0)
+        XCTAssertEqual(scene.clients.cores.indices.filter { scene.clients.cores[$0].identityRefusal != nil }, [7])
     }
 
-    @Test func identitiesShareOneBudgetForEventsInRoundRobinOrder() throws {
+    func testIdentitiesShareOneBudgetForEventsInRoundRobinOrder() throws {
         var scene = try Scene(identities: 3)
         for _ in 0..<3 { try scene.answer() }
         for client in 1...3 {
@@ -136,14 +142,14 @@ struct ClientMultiplexerTests {
             }
         }
         for client in [1, 2, 3, 1, 2, 3] {
-            #expect(scene.clients.deadline == .zero)
+            XCTAssertEqual(scene.clients.deadline, .zero)
             try scene.turn()
             let served = scene.clients.events.filter {
                 if case .watchUpdated(_, .events) = $0.effect { true } else { false }
             }
-            #expect(served.map(\.client) == [client])
+            XCTAssertEqual(served.map(\.client), [client])
         }
-        #expect(scene.clients.deadline > scene.now)
+        XCTAssertGreaterThan(scene.clients.deadline, scene.now)
     }
 
     private static func frameWithOneEvent(at index: LogIndex) -> [UInt8] {
@@ -158,68 +164,78 @@ struct ClientMultiplexerTests {
         return bytes
     }
 
-    @Test func refusalOfTheGatewayIsNoRefusalOfItsCallers() throws {
+    func testRefusalOfTheGatewayIsNoRefusalOfItsCallers() throws {
         var scene = try Scene(identities: 3)
         for _ in 0..<3 { try scene.answer() }
         scene.send(on: nil, ConnectionErrorMessage(code: .authentication, message: "blocked").encodeFrame)
         try scene.turn()
-        #expect(scene.closeCount == 1 && scene.clients.cores.allSatisfy { $0.identityRefusal == nil })
+        XCTAssertEqual(scene.closeCount, 1)
+        assertAll(scene.clients.cores) { $0.identityRefusal == nil }
     }
 
-    @Test func onePingAndOneNoticeServeAllClients() throws {
+    func testOnePingAndOneNoticeServeAllClients() throws {
         var scene = try Scene(identities: 20)
         let elected = exchange(&scene.leader, with: .none)
         for _ in 0..<8 {
             try scene.answer(after: .milliseconds(50))
-            #expect(scene.count(.ping) <= 1)
+            XCTAssertLessThanOrEqual(scene.count(.ping), 1)
         }
         scene.send(on: nil, LeaderNotice(leader: elected).encodeFrame)
         try scene.turn()
-        #expect(scene.count(.request) == 20 && scene.closeCount == 0)
+        XCTAssertEqual(scene.count(.request), 20)
+        XCTAssertEqual(scene.closeCount, 0)
     }
 
-    @Test(arguments: [true, false]) func uselessConnectionIsReplacedOnce(isSilent: Bool) throws {
-        var scene = try Scene(identities: 20)
-        scene.leader = .none
-        try scene.answer()
-        for _ in 0..<36 {
-            if isSilent { try scene.turn(after: .milliseconds(50)) } else { try scene.answer(after: .milliseconds(50)) }
+    func testUselessConnectionIsReplacedOnce() {
+        forEachCase([true, false]) { isSilent in
+            var scene = try Scene(identities: 20)
+            scene.leader = .none
+            try scene.answer()
+            for _ in 0..<36 {
+                if isSilent {
+                    try scene.turn(after: .milliseconds(50))
+                } else {
+                    try scene.answer(after: .milliseconds(50))
+                }
+            }
+            XCTAssertEqual(scene.closeCount, 1)
+            XCTAssertEqual(scene.dialCount, 2)
         }
-        #expect(scene.closeCount == 1 && scene.dialCount == 2)
     }
 
-    @Test func clientThatHasShutDownGetsNoChannel() throws {
+    func testClientThatHasShutDownGetsNoChannel() throws {
         var scene = try Scene(identities: 65)
         try scene.answer()
-        let waiting = try #require((1...65).first { scene.channels[$0] == nil })
+        let waiting = try XCTUnwrap((1...65).first { scene.channels[$0] == nil })
         scene.clients.cores[waiting].shutDown(now: scene.now)
         scene.clients.scheduleTurn(of: waiting)
         try scene.turn()
         try scene.answer()
-        #expect(!scene.clients.usedClients.contains(waiting))
+        assertNotContains(scene.clients.usedClients, waiting)
     }
 
-    @Test func stalledGatewayPollsBeforeItDropsAConnection() throws {
+    func testStalledGatewayPollsBeforeItDropsAConnection() throws {
         var scene = try Scene(identities: 1)
         try scene.answer()
         try scene.turn(after: .seconds(2), hasPolled: false)
         try scene.answer()
-        #expect(scene.closeCount == 0)
+        XCTAssertEqual(scene.closeCount, 0)
     }
 
-    @Test(arguments: [Refusal.Scope.node, .request])
-    func requestsOfAnIdentityCannotEndTheSharedConnection(scope: Refusal.Scope) throws {
-        var scene = try Scene(identities: 1)
-        for _ in 0..<3 { try scene.answer() }
-        let header = ResponseHeader(correlation: CorrelationID(0), logTime: .zero, kind: .refused)
-        for _ in 0..<2 {
-            scene.send(on: scene.channels[1]) { Refusal(.notReady, scope: scope).encodeFrame(header, into: &$0) }
-            scene.now = scene.now + .seconds(2)
+    func testRequestsOfAnIdentityCannotEndTheSharedConnection() {
+        forEachCase([Refusal.Scope.node, .request]) { (scope: Refusal.Scope) in
+            var scene = try Scene(identities: 1)
+            for _ in 0..<3 { try scene.answer() }
+            let header = ResponseHeader(correlation: CorrelationID(0), logTime: .zero, kind: .refused)
+            for _ in 0..<2 {
+                scene.send(on: scene.channels[1]) { Refusal(.notReady, scope: scope).encodeFrame(header, into: &$0) }
+                scene.now = scene.now + .seconds(2)
+            }
+            XCTAssertEqual(scene.clients.effects.contains(.close(scene.connection)), (scope == .node))
         }
-        #expect(scene.clients.effects.contains(.close(scene.connection)) == (scope == .node))
     }
 
-    @Test func leaderNoticeEndsThePeriodWithoutALeader() throws {
+    func testLeaderNoticeEndsThePeriodWithoutALeader() throws {
         var scene = try Scene(identities: 1)
         let elected = exchange(&scene.leader, with: .none)
         for _ in 0..<2 { try scene.answer() }
@@ -227,28 +243,30 @@ struct ClientMultiplexerTests {
         scene.now = scene.now + .seconds(1)
         scene.send(on: nil, Pong(correlation: CorrelationID(1), logTime: .zero, leader: .none).encodeFrame)
         try scene.turn()
-        #expect(scene.closeCount == 0)
+        XCTAssertEqual(scene.closeCount, 0)
     }
 
-    @Test(
-        arguments: [ConnectionErrorCode.notReady, .wrongCluster, .authentication, .tooManyConnections], [true, false])
-    func nodeThatFailsAllChannelsIsReplaced(code: ConnectionErrorCode, servesAnother: Bool) throws {
-        var scene = try Scene(identities: 3)
-        for _ in 0..<3 { try scene.answer() }
-        scene.send(on: scene.channels[1], ConnectionErrorMessage(code: code, message: "no").encodeFrame)
-        if servesAnother {
-            scene.send(on: scene.channels[3]) { bytes in
-                let header = ResponseHeader(correlation: CorrelationID(0), logTime: .zero, kind: .unknown)
-                FrameWriter.finish(at: header.begin(in: &bytes), in: &bytes)
+    func testNodeThatFailsAllChannelsIsReplaced() {
+        forEachCase(
+            [ConnectionErrorCode.notReady, .wrongCluster, .authentication, .tooManyConnections], [true, false]
+        ) { (code: ConnectionErrorCode, servesAnother: Bool) in
+            var scene = try Scene(identities: 3)
+            for _ in 0..<3 { try scene.answer() }
+            scene.send(on: scene.channels[1], ConnectionErrorMessage(code: code, message: "no").encodeFrame)
+            if servesAnother {
+                scene.send(on: scene.channels[3]) { bytes in
+                    let header = ResponseHeader(correlation: CorrelationID(0), logTime: .zero, kind: .unknown)
+                    FrameWriter.finish(at: header.begin(in: &bytes), in: &bytes)
+                }
             }
+            scene.now = scene.now + .seconds(2)
+            scene.send(on: scene.channels[2], ConnectionErrorMessage(code: code, message: "no").encodeFrame)
+            let isReplaced = scene.clients.effects.contains(.close(scene.connection))
+            XCTAssertEqual(isReplaced, (!servesAnother && (code == .notReady || code == .wrongCluster)))
         }
-        scene.now = scene.now + .seconds(2)
-        scene.send(on: scene.channels[2], ConnectionErrorMessage(code: code, message: "no").encodeFrame)
-        let isReplaced = scene.clients.effects.contains(.close(scene.connection))
-        #expect(isReplaced == (!servesAnother && (code == .notReady || code == .wrongCluster)))
     }
 
-    @Test func processedBytesAreAcknowledged() throws {
+    func testProcessedBytesAreAcknowledged() throws {
         var scene = try Scene(identities: 1)
         for _ in 0..<3 { try scene.answer() }
         scene.send(on: scene.channels[1]) { bytes in
@@ -257,16 +275,16 @@ struct ClientMultiplexerTests {
             FrameWriter.finish(at: start, in: &bytes)
         }
         try scene.turn()
-        #expect(scene.acknowledgements == 2)
+        XCTAssertEqual(scene.acknowledgements, 2)
     }
 
-    @Test func onlyAFailedDialDoublesTheTimeout() {
+    func testOnlyAFailedDialDoublesTheTimeout() {
         var carrier = SharedConnection(address: "node:1", expectedNode: nil, mayChangeNodes: true)
         carrier.open(ConnectionID(slot: 0, generation: 1), to: NodeID(1))
         for seconds: Int64 in [1, 2, 2] {
             _ = carrier.markDisconnected(now: .zero)
             carrier.beginDial(tag: 1, now: .zero)
-            #expect(carrier.deadline == MonotonicTime.zero + .seconds(seconds))
+            XCTAssertEqual(carrier.deadline, MonotonicTime.zero + .seconds(seconds))
         }
     }
 }

@@ -2,10 +2,11 @@ import Foundation
 import LeaseholdBase
 import LeaseholdHTTP
 import LeaseholdReports
-import Testing
+import TestSupport
+import XCTest
 
 /// The files that are generated from the table of errors. With `UPDATE_ERROR_TABLES=1`, the tests write them.
-struct ErrorTableTests {
+final class ErrorTableTests: XCTestCase {
     private func file(_ path: String) -> URL {
         URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../\(path)")
     }
@@ -17,14 +18,14 @@ struct ErrorTableTests {
             try text.write(to: file(path), atomically: true, encoding: .utf8)
         }
         let isCurrent = try read(path) == text
-        #expect(isCurrent, "\(path) is outdated: run UPDATE_ERROR_TABLES=1 Tools/test LeaseholdHTTP")
+        XCTAssertTrue(isCurrent, "\(path) is outdated: run UPDATE_ERROR_TABLES=1 Tools/test LeaseholdHTTP")
     }
 
-    @Test func manualHasTheTable() throws {
+    func testManualHasTheTable() throws {
         let path = "Tools/manual/reference/error-codes.md"
         var lines = try read(path).components(separatedBy: "\n")
-        let header = try #require(lines.firstIndex { $0.hasPrefix("| Code | Class |") })
-        let end = try #require(lines[header...].firstIndex { $0.isEmpty })
+        let header = try XCTUnwrap(lines.firstIndex { $0.hasPrefix("| Code | Class |") })
+        let end = try XCTUnwrap(lines[header...].firstIndex { $0.isEmpty })
         let rows = ErrorCode.allCases.map { code in
             let (http, exit) = (code.traits.httpStatus?.description ?? "", code.traits.exitStatus?.description ?? "")
             let cells = ["`\(code.rawValue)`", "`\(code.errorClass.name)`", http, exit, code.meaning, code.furtherKeys]
@@ -34,7 +35,7 @@ struct ErrorTableTests {
         try expect(path, toBe: lines.joined(separator: "\n"))
     }
 
-    @Test func conformanceSuiteHasTheTable() throws {
+    func testConformanceSuiteHasTheTable() throws {
         let rows = ErrorCode.allCases.map { code in
             JSON.object([
                 ("code", .string(code.rawValue)), ("class", .string(code.errorClass.name)),
@@ -45,13 +46,13 @@ struct ErrorTableTests {
         try expect("Tests/EndToEnd/conformance/errors.json", toBe: "[\n  \(rows.joined(separator: ",\n  "))\n]\n")
     }
 
-    @Test func everyStatusExistsAndIsDescribed() throws {
+    func testEveryStatusExistsAndIsDescribed() throws {
         let (exitCodes, openAPI) = (try read("Tools/manual/reference/exit-codes.md"), APIRoute.description.text)
         for code in ErrorCode.allCases {
-            #expect(exitCodes.contains("\n| \(code.exitStatus) |"), "\(code)")
+            assertContains(exitCodes, "\n| \(code.exitStatus) |", "\(code)")
             guard let status = code.traits.httpStatus else { continue }
-            #expect(HTTPError(code, "").status.rawValue == status, "\(code)")
-            #expect(openAPI.contains("| \(code.rawValue) | \(code.errorClass.name) | \(status) |"), "\(code)")
+            XCTAssertEqual(HTTPError(code, "").status.rawValue, status, "\(code)")
+            assertContains(openAPI, "| \(code.rawValue) | \(code.errorClass.name) | \(status) |", "\(code)")
         }
     }
 }

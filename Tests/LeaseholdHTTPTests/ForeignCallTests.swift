@@ -3,10 +3,11 @@ import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdHTTP
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// Calls for clients of Kubernetes and Consul, above all the time limits that keep them from relying on a lost lease.
-@Suite struct ForeignCallTests {
+final class ForeignCallTests: XCTestCase {
     private static let create = "POST /apis/coordination.k8s.io/v1/namespaces/default/leases"
     private static let lease =
         #"{"metadata": {"name": "a"}, "spec": {"holderIdentity": "one", "leaseDurationSeconds": 10}}"#
@@ -15,37 +16,44 @@ import Testing
             .recordWritten(version: 10, claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(11)))))
 
     /// client-go counts its lease from the reply, and the claim lasts only a tenth longer than the duration.
-    @Test(arguments: [(999, 201), (1_000, 504)])
-    func grantIsReportedOnlyWithinATenthOfTheDuration(milliseconds: Int64, status: Int) throws {
-        var driver = try CallDriver(Self.create, Self.lease)
-        driver.answer([])
-        driver.answer(Self.granted, after: .milliseconds(milliseconds))
-        #expect(driver.status == status)
-        #expect(driver.text.contains("fencing-token") == (status == 201))
-    }
-
-    @Test(arguments: [(128, nil), (129, 422), (257, 400)] as [(Int, Int?)])
-    func labelsAreLimited(count: Int, status: Int?) throws {
-        let labels = (0..<count).map { #""k\#($0)": """# }.joined(separator: ",")
-        do {
-            var driver = try CallDriver(Self.create, #"{"metadata": {"name": "a", "labels": {\#(labels)}}}"#)
+    func testGrantIsReportedOnlyWithinATenthOfTheDuration() {
+        let cases: [(milliseconds: Int64, status: Int)] = [(999, 201), (1_000, 504)]
+        forEachCase(cases) { milliseconds, status in
+            var driver = try CallDriver(Self.create, Self.lease)
             driver.answer([])
-            #expect(driver.status == status)
-        } catch let error as HTTPError { #expect(error.status.rawValue == status) }
+            driver.answer(Self.granted, after: .milliseconds(milliseconds))
+            XCTAssertEqual(driver.status, status)
+            XCTAssertEqual(driver.text.contains("fencing-token"), (status == 201))
+        }
     }
 
-    @Test(arguments: [
-        ("GET /v1/kv/a?", "a&", 64), ("GET /apis/coordination.k8s.io/v1/leases?labelSelector=z", ",a", 31),
-    ])
-    func listsInAQueryAreLimited(start: String, item: String, most: Int) {
-        #expect(throws: Never.self) { try CallDriver(start + String(repeating: item, count: most)) }
-        #expect(throws: HTTPError.self) { try CallDriver(start + String(repeating: item, count: most + 1)) }
+    func testLabelsAreLimited() {
+        let cases: [(count: Int, status: Int?)] = [(128, nil), (129, 422), (257, 400)]
+        forEachCase(cases) { count, status in
+            let labels = (0..<count).map { #""k\#($0)": """# }.joined(separator: ",")
+            do {
+                var driver = try CallDriver(Self.create, #"{"metadata": {"name": "a", "labels": {\#(labels)}}}"#)
+                driver.answer([])
+                XCTAssertEqual(driver.status, status)
+            } catch let error as HTTPError { XCTAssertEqual(error.status.rawValue, status) }
+        }
     }
 
-    @Test func writeIsNotSentAfterASlowRead() throws {
+    func testListsInAQueryAreLimited() {
+        let cases: [(start: String, item: String, most: Int)] = [
+            ("GET /v1/kv/a?", "a&", 64), ("GET /apis/coordination.k8s.io/v1/leases?labelSelector=z", ",a", 31),
+        ]
+        forEachCase(cases) { start, item, most in
+            XCTAssertNoThrow(try CallDriver(start + String(repeating: item, count: most)))
+            assertThrows(HTTPError.self) { try CallDriver(start + String(repeating: item, count: most + 1)) }
+        }
+    }
+
+    func testWriteIsNotSentAfterASlowRead() throws {
         var driver = try CallDriver(Self.create, Self.lease)
         driver.answer([], after: .seconds(1))
-        #expect(driver.status == 504 && driver.call.channel.pending.isEmpty)
+        XCTAssertEqual(driver.status, 504)
+        assertEmpty(driver.call.channel.pending)
     }
 
     /// Creates a lease, and begins to replace it over the same connection.
@@ -62,88 +70,105 @@ import Testing
             context: first.call.channel.context)
     }
 
-    @Test func renewalOverTheSameConnectionNeedsNoRead() throws {
+    func testRenewalOverTheSameConnectionNeedsNoRead() throws {
         var driver = try beginRenewal()
         driver.answer(Self.granted, after: .zero)
-        #expect(driver.status == 200 && driver.text.contains("fencing-token") && driver.text.contains("uid"))
+        XCTAssertEqual(driver.status, 200)
+        assertContains(driver.text, "fencing-token")
+        assertContains(driver.text, "uid")
     }
 
-    @Test(arguments: [(11, "one", ""), (10, "two", ""), (10, "one", "?dryRun=All")])
-    func otherWritesBeginWithARead(version: Int, holder: String, query: String) throws {
-        var driver = try beginRenewal(version: version, holder: holder, query: query)
-        driver.answer([])
-        #expect(driver.status == 404)
+    func testOtherWritesBeginWithARead() {
+        let cases: [(version: Int, holder: String, query: String)] = [
+            (11, "one", ""), (10, "two", ""), (10, "one", "?dryRun=All"),
+        ]
+        forEachCase(cases) { version, holder, query in
+            var driver = try beginRenewal(version: version, holder: holder, query: query)
+            driver.answer([])
+            XCTAssertEqual(driver.status, 404)
+        }
     }
 
-    @Test(arguments: [.versionMismatch(current: 12), .claimUnknown, .ended(.revoked)] as [LeaseError])
-    func refusedRenewalWithoutAReadBeginsAgain(error: LeaseError) throws {
-        var driver = try beginRenewal()
-        driver.answer(.done(.outcome(.refused(error))), after: .zero)
-        #expect(driver.status == nil)
-        driver.answer([])
-        #expect(driver.status == 404)
+    func testRefusedRenewalWithoutAReadBeginsAgain() {
+        let cases: [LeaseError] = [.versionMismatch(current: 12), .claimUnknown, .ended(.revoked)]
+        forEachCase(cases) { error in
+            var driver = try beginRenewal()
+            driver.answer(.done(.outcome(.refused(error))), after: .zero)
+            XCTAssertNil(driver.status)
+            driver.answer([])
+            XCTAssertEqual(driver.status, 404)
+        }
     }
 
-    @Test func deletedLeaseStaysWithItsHolder() throws {
+    func testDeletedLeaseStaysWithItsHolder() throws {
         var driver = try CallDriver(Self.create, Self.lease)
         driver.answer([], holder: RecordPage.Holder(claimID: ClaimID(4), label: "two"))
-        #expect(driver.status == 409 && driver.text.contains("two holds it"))
+        XCTAssertEqual(driver.status, 409)
+        assertContains(driver.text, "two holds it")
     }
 
-    @Test func contendedWriteEndsWithAConflict() throws {
+    func testContendedWriteEndsWithAConflict() throws {
         var driver = try CallDriver(Self.create, Self.lease)
         for _ in 0..<8 {
-            #expect(driver.status == nil)
+            XCTAssertNil(driver.status)
             driver.answer([])
             driver.answer(.done(.outcome(.refused(.versionMismatch(current: 5)))), after: .zero)
         }
-        #expect(driver.status == 409)
+        XCTAssertEqual(driver.status, 409)
     }
 
     /// The answer of the driver has the index 9.
-    @Test(arguments: [(9, 200), (10, 504)])
-    func listIsNeverOlderThanTheRequestedVersion(version: Int, status: Int) throws {
-        var driver = try CallDriver("GET /apis/coordination.k8s.io/v1/leases?resourceVersion=\(version)")
-        driver.answer([])
-        #expect(driver.status == status)
-        #expect(driver.text.contains("ResourceVersionTooLarge") == (status == 504))
+    func testListIsNeverOlderThanTheRequestedVersion() {
+        let cases: [(version: Int, status: Int)] = [(9, 200), (10, 504)]
+        forEachCase(cases) { version, status in
+            var driver = try CallDriver("GET /apis/coordination.k8s.io/v1/leases?resourceVersion=\(version)")
+            driver.answer([])
+            XCTAssertEqual(driver.status, status)
+            XCTAssertEqual(driver.text.contains("ResourceVersionTooLarge"), (status == 504))
+        }
     }
 
     /// A faulty node may answer with a key that is not under the prefix.
-    @Test func keyShorterThanThePrefixIsListedAsItIs() throws {
+    func testKeyShorterThanThePrefixIsListedAsItIs() throws {
         var driver = try CallDriver("GET /v1/kv/long/prefix?keys&separator=/")
         driver.answer([StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)])
-        #expect(driver.text == #"["a"]"# + "\n")
+        XCTAssertEqual(driver.text, #"["a"]"# + "\n")
     }
 
     /// A holder notices the loss of its lock only through its blocked read. Its session has a TTL of 20 s.
-    @Test(arguments: [true, false])
-    func blockedReadFailsAfterSilenceOnlyIfAnotherReadFails(isAnswered: Bool) throws {
-        var key = StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)
-        (key.holder, key.holderTTL) = ("consul-session/1", .seconds(40))
-        var driver = try CallDriver("GET /v1/kv/a?index=9&wait=60s")
-        driver.answer([key])
-        #expect(driver.call.channel.timer == CallDriver.start + .seconds(5))
-        driver.handle(.timer, after: .seconds(5))
-        guard isAnswered else {
-            driver.answer(.notDone(.unreachable(Refusal(.unreachable))), after: .seconds(8))
-            return #expect(driver.status == 500)
+    func testBlockedReadFailsAfterSilenceOnlyIfAnotherReadFails() {
+        forEachCase([true, false]) { isAnswered in
+            var key = StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)
+            (key.holder, key.holderTTL) = ("consul-session/1", .seconds(40))
+            var driver = try CallDriver("GET /v1/kv/a?index=9&wait=60s")
+            driver.answer([key])
+            XCTAssertEqual(driver.call.channel.timer, CallDriver.start + .seconds(5))
+            driver.handle(.timer, after: .seconds(5))
+            guard isAnswered else {
+                driver.answer(.notDone(.unreachable(Refusal(.unreachable))), after: .seconds(8))
+                return XCTAssertEqual(driver.status, 500)
+            }
+            // The read proves the state at the time of its sending, not of its answer.
+            driver.answer([key], after: .seconds(7))
+            XCTAssertNil(driver.status)
+            XCTAssertEqual(driver.call.channel.timer, CallDriver.start + .seconds(10))
+            driver.handle(.timer, after: .seconds(10))
+            driver.answer([], after: .seconds(10))
+            XCTAssertEqual(driver.status, 404)
         }
-        // The read proves the state at the time of its sending, not of its answer.
-        driver.answer([key], after: .seconds(7))
-        #expect(driver.status == nil && driver.call.channel.timer == CallDriver.start + .seconds(10))
-        driver.handle(.timer, after: .seconds(10))
-        driver.answer([], after: .seconds(10))
-        #expect(driver.status == 404)
     }
 
     /// The answer of the driver has the index 9.
-    @Test(arguments: [("a?index=5", 9), ("a?index=5&recurse", 5), ("missing?index=5", 5)])
-    func onlyOneExistingKeyWaitsFromTheIndexOfItsRead(target: String, start: UInt64) throws {
-        var driver = try CallDriver("GET /v1/kv/\(target)")
-        let key = StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)
-        driver.answer(target.hasPrefix("a") ? [key] : [])
-        let watch = try #require(driver.call.channel.watch)
-        #expect(driver.core.position(of: watch) == .end(of: LogIndex(start)))
+    func testOnlyOneExistingKeyWaitsFromTheIndexOfItsRead() {
+        let cases: [(target: String, start: UInt64)] = [
+            ("a?index=5", 9), ("a?index=5&recurse", 5), ("missing?index=5", 5),
+        ]
+        forEachCase(cases) { target, start in
+            var driver = try CallDriver("GET /v1/kv/\(target)")
+            let key = StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)
+            driver.answer(target.hasPrefix("a") ? [key] : [])
+            let watch = try XCTUnwrap(driver.call.channel.watch)
+            XCTAssertEqual(driver.core.position(of: watch), .end(of: LogIndex(start)))
+        }
     }
 }

@@ -3,9 +3,10 @@ import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdHTTP
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct GatewaySharingTests {
+final class GatewaySharingTests: XCTestCase {
     private static let paths = [
         "POST /leasehold/v1/acquire", "POST /apis/coordination.k8s.io/v1/namespaces/a/leases", "PUT /v1/session/create",
     ]
@@ -13,27 +14,32 @@ struct GatewaySharingTests {
     private static let small = GatewayHarness.request(paths[0], body: "?")
     private static let large = GatewayHarness.request(paths[0], body: String(repeating: "?", count: 60_000))
 
-    @Test(arguments: zip(paths, [401, 401, 403])) func bodyOfAStrangerIsNotParsed(line: String, status: Int) {
-        let gateway = GatewayHarness()
-        let stranger = gateway.connect(
-            nil, sending: GatewayHarness.request(line, body: "?") + GatewayHarness.request("GET /livez"))
-        gateway.turn()
-        #expect(gateway.connections[stranger].statuses == [status, 200])
+    func testBodyOfAStrangerIsNotParsed() {
+        forEachCase(zip(Self.paths, [401, 401, 403])) { line, status in
+            let gateway = GatewayHarness()
+            let stranger = gateway.connect(
+                nil, sending: GatewayHarness.request(line, body: "?") + GatewayHarness.request("GET /livez"))
+            gateway.turn()
+            XCTAssertEqual(gateway.connections[stranger].statuses, [status, 200])
+        }
     }
 
-    @Test(arguments: zip([IdentityStatus.refused, .withoutRights(.anonymous), .accepted], [401, 403, 400]))
-    func bodyWaitsUntilItsCallerIsChecked(answer: IdentityStatus, status: Int) {
-        let gateway = GatewayHarness()
-        let request = GatewayHarness.request(Self.paths[0], fields: "Authorization: Bearer a\r\n", body: "???")
-        let caller = gateway.connect(nil, sending: request)
-        gateway.turn()
-        #expect(gateway.connections[caller].input.count == 3 && !gateway.hasWork)
-        gateway.answerChecks(answer)
-        gateway.turn()
-        #expect(gateway.connections[caller].statuses == [status])
+    func testBodyWaitsUntilItsCallerIsChecked() {
+        let cases = zip([IdentityStatus.refused, .withoutRights(.anonymous), .accepted], [401, 403, 400])
+        forEachCase(cases) { answer, status in
+            let gateway = GatewayHarness()
+            let request = GatewayHarness.request(Self.paths[0], fields: "Authorization: Bearer a\r\n", body: "???")
+            let caller = gateway.connect(nil, sending: request)
+            gateway.turn()
+            XCTAssertEqual(gateway.connections[caller].input.count, 3)
+            XCTAssertFalse(gateway.hasWork)
+            gateway.answerChecks(answer)
+            gateway.turn()
+            XCTAssertEqual(gateway.connections[caller].statuses, [status])
+        }
     }
 
-    @Test func newCallerReplacesOnlyAnIdleOne() {
+    func testNewCallerReplacesOnlyAnIdleOne() {
         let gateway = GatewayHarness(maxIdentities: 2)
         let read = GatewayHarness.request("GET /leasehold/v1/lease/a")
         gateway.introduce("client/busy", "client/idle")
@@ -43,31 +49,36 @@ struct GatewaySharingTests {
             gateway.answerChecks(.accepted)
             return caller
         }
-        #expect(callers.map { gateway.connections[$0].statuses } == [[], [], [429]])
+        XCTAssertEqual(callers.map { gateway.connections[$0].statuses }, [[], [], [429]])
     }
 
-    @Test(arguments: ["client/tenant", nil]) func floodDoesNotDelayAnotherCaller(attacker: String?) {
-        let gateway = GatewayHarness()
-        gateway.introduce("client/tenant", "client/victim")
-        let flood = (0..<100).map { gateway.connect(attacker, from: "10.1.0.\($0)", sending: Self.large + Self.large) }
-        let victim = gateway.connect("client/victim", sending: Self.small)
-        #expect(gateway.turn() <= HTTPLimits.workPerTurn + Self.large.count + Self.small.count)
-        gateway.turn()
-        #expect(gateway.connections[victim].statuses == [400])
-        for _ in 0..<1_000 where gateway.hasWork { gateway.turn() }
-        #expect(flood.allSatisfy { gateway.connections[$0].statuses.count == 2 })
+    func testFloodDoesNotDelayAnotherCaller() {
+        forEachCase(["client/tenant", nil]) { (attacker: String?) in
+            let gateway = GatewayHarness()
+            gateway.introduce("client/tenant", "client/victim")
+            let flood = (0..<100).map {
+                gateway.connect(attacker, from: "10.1.0.\($0)", sending: Self.large + Self.large)
+            }
+            let victim = gateway.connect("client/victim", sending: Self.small)
+            XCTAssertLessThanOrEqual(gateway.turn(), HTTPLimits.workPerTurn + Self.large.count + Self.small.count)
+            gateway.turn()
+            XCTAssertEqual(gateway.connections[victim].statuses, [400])
+            for _ in 0..<1_000 where gateway.hasWork { gateway.turn() }
+            assertAll(flood) { gateway.connections[$0].statuses.count == 2 }
+        }
     }
 
-    @Test func strangerWaitsForOtherAddressesAndNotForTheirConnections() {
+    func testStrangerWaitsForOtherAddressesAndNotForTheirConnections() {
         let gateway = GatewayHarness()
         let request = GatewayHarness.request("GET /leasehold/v1/openapi.json")
         for number in 0..<1_000 { gateway.connect(nil, from: "10.1.0.\(number % 8)", sending: request) }
         let probe = gateway.connect(nil, from: "10.0.0.2", sending: GatewayHarness.request("GET /livez"))
         for _ in 0..<9 { gateway.turn() }
-        #expect(gateway.connections[probe].statuses == [200] && gateway.hasWork)
+        XCTAssertEqual(gateway.connections[probe].statuses, [200])
+        XCTAssertTrue(gateway.hasWork)
     }
 
-    @Test func listsOfOneCallerFinishInSeparateTurns() {
+    func testListsOfOneCallerFinishInSeparateTurns() {
         let gateway = GatewayHarness()
         gateway.introduce("client/tenant")
         let request = GatewayHarness.request("GET /v1/kv/a?recurse")
@@ -77,39 +88,39 @@ struct GatewaySharingTests {
         for hasMore in [true, false] {
             let page = RecordPage(records: [record], hasMore: hasMore)
             let response = RecordsResponse(metadata: ReadMetadata(index: LogIndex(9)), page: page)
-            #expect(gateway.answerAll(of: 1, with: .records(response)) == 3)
+            XCTAssertEqual(gateway.answerAll(of: 1, with: .records(response)), 3)
         }
         for turns in 0...3 {
-            #expect(lists.count { gateway.connections[$0].statuses == [200] } == turns)
+            XCTAssertEqual(lists.count { gateway.connections[$0].statuses == [200] }, turns)
             gateway.turn()
         }
     }
 
-    @Test func longSeparatorIsRefused() {
+    func testLongSeparatorIsRefused() {
         let gateway = GatewayHarness()
         gateway.introduce("client/tenant")
         let list = gateway.connect("client/tenant", sending: GatewayHarness.request("GET /v1/kv/?keys&separator=aaaaa"))
         gateway.turn()
-        #expect(gateway.connections[list].statuses == [400])
+        XCTAssertEqual(gateway.connections[list].statuses, [400])
     }
 
-    @Test func wrongCredentialsLeaveChecksForOtherAddresses() {
+    func testWrongCredentialsLeaveChecksForOtherAddresses() {
         let gateway = GatewayHarness()
         let request = GatewayHarness.request("GET /leasehold/v1/leases", fields: "Authorization: Bearer a\r\n")
         let flood = (0..<2 * HTTPLimits.checks).map { _ in gateway.connect(nil, sending: request) }
         let other = gateway.connect(nil, from: "10.0.0.2", sending: request)
         for _ in 0..<10 { gateway.turn() }
-        #expect(!gateway.hasWork)
-        #expect(gateway.answerChecks(.refused) <= HTTPLimits.checks)
-        #expect(gateway.connections[other].statuses == [401])
+        XCTAssertFalse(gateway.hasWork)
+        XCTAssertLessThanOrEqual(gateway.answerChecks(.refused), HTTPLimits.checks)
+        XCTAssertEqual(gateway.connections[other].statuses, [401])
         for _ in 0..<10 {
             gateway.turn()
             gateway.answerChecks(.refused)
         }
-        #expect(flood.allSatisfy { gateway.connections[$0].statuses == [401] })
+        assertAll(flood) { gateway.connections[$0].statuses == [401] }
     }
 
-    @Test func unfinishedBodiesLeaveMemoryForOthers() {
+    func testUnfinishedBodiesLeaveMemoryForOthers() {
         let gateway = GatewayHarness()
         gateway.introduce("client/tenant", "client/victim")
         for _ in 0..<HTTPLimits.allBodyBytes / 60_000 {
@@ -118,25 +129,27 @@ struct GatewaySharingTests {
         for _ in 0..<100 where gateway.hasWork { gateway.turn() }
         let late = ["client/tenant", "client/victim"].map { gateway.connect($0, sending: Self.large) }
         for _ in 0..<100 where gateway.hasWork { gateway.turn() }
-        #expect(late.map { gateway.connections[$0].statuses } == [[429], [400]])
-        #expect(gateway.refusals.last?.hasPrefix("client/tenant has too many") == true)
+        XCTAssertEqual(late.map { gateway.connections[$0].statuses }, [[429], [400]])
+        XCTAssertEqual(gateway.refusals.last?.hasPrefix("client/tenant has too many"), true)
     }
 
-    @Test(arguments: ["client/tenant", nil]) func newConnectionReplacesOneOfTheLargestUser(attacker: String?) {
-        let gateway = GatewayHarness(maxConnections: 64)
-        let victims = [gateway.connect("client/victim")]
-        for host in 0..<200 { gateway.connect(attacker, from: "10.1.0.\(host)") }
-        let late = [gateway.connect(nil, from: "10.0.0.2"), gateway.connect("client/victim")]
-        for _ in 0..<10 { gateway.connect(attacker) }
-        #expect((victims + late).allSatisfy { gateway.connections[$0].isOpen })
-        #expect(gateway.connections.count(where: \.isOpen) == 64)
+    func testNewConnectionReplacesOneOfTheLargestUser() {
+        forEachCase(["client/tenant", nil]) { (attacker: String?) in
+            let gateway = GatewayHarness(maxConnections: 64)
+            let victims = [gateway.connect("client/victim")]
+            for host in 0..<200 { gateway.connect(attacker, from: "10.1.0.\(host)") }
+            let late = [gateway.connect(nil, from: "10.0.0.2"), gateway.connect("client/victim")]
+            for _ in 0..<10 { gateway.connect(attacker) }
+            assertAll((victims + late)) { gateway.connections[$0].isOpen }
+            XCTAssertEqual(gateway.connections.count(where: \.isOpen), 64)
+        }
     }
 
-    @Test func unreadOutputIsTakenFromTheLargestUser() throws {
+    func testUnreadOutputIsTakenFromTheLargestUser() throws {
         let gateway = GatewayHarness()
         gateway.silentReaders = ["client/tenant", "client/victim"].compactMap { Identity($0) }
         // A larger response, such as the live page, is refused at the limit, so no connection would have to be closed.
-        try #require(APIRoute.description.text.utf8.count < 64 << 10)
+        try require(APIRoute.description.text.utf8.count < 64 << 10)
         let pages = Array(repeatElement(GatewayHarness.request("GET /leasehold/v1/openapi.json"), count: 8).joined())
         let victim = gateway.connect("client/victim", sending: pages)
         for _ in 0..<HTTPLimits.unreadBytes / GatewayCore.highWatermark + 50 {
@@ -144,33 +157,35 @@ struct GatewaySharingTests {
         }
         for _ in 0..<10_000 where gateway.hasWork { gateway.turn() }
         gateway.turn()
-        #expect(gateway.connections.reduce(0) { $0 + $1.unreadBytes } <= HTTPLimits.unreadBytes)
-        #expect(gateway.connections[victim].isOpen && gateway.connections.contains { !$0.isOpen })
+        XCTAssertLessThanOrEqual(gateway.connections.reduce(0) { $0 + $1.unreadBytes }, HTTPLimits.unreadBytes)
+        XCTAssertTrue(gateway.connections[victim].isOpen)
+        assertAny(gateway.connections) { !$0.isOpen }
     }
 
-    @Test func requestsWhoseChecksEndTogetherTakeTurnsAndTheirCallerIsNamed() {
+    func testRequestsWhoseChecksEndTogetherTakeTurnsAndTheirCallerIsNamed() {
         let gateway = GatewayHarness()
         gateway.metrics.addGauge("large", String(repeating: "a", count: HTTPLimits.workPerTurn / 4), 1)
         let request = GatewayHarness.request("GET /metrics")
         let flood = (0..<100).map { _ in gateway.connect("client/nobody", sending: request) }
         gateway.turn()
-        #expect(gateway.answerChecks(.withoutRights(.anonymous)) == flood.count)
+        XCTAssertEqual(gateway.answerChecks(.withoutRights(.anonymous)), flood.count)
         for turns in 1...2 {
-            #expect(gateway.takeThrottledNotice() == nil)
+            XCTAssertNil(gateway.takeThrottledNotice())
             gateway.now = gateway.now + .seconds(1)
             gateway.turn()
-            #expect(flood.count { gateway.connections[$0].statuses == [200] } <= 4 * turns)
+            XCTAssertLessThanOrEqual(flood.count { gateway.connections[$0].statuses == [200] }, 4 * turns)
         }
-        #expect(gateway.takeThrottledNotice()?.hasPrefix("client/nobody at 10.0.0.1") == true)
+        XCTAssertEqual(gateway.takeThrottledNotice()?.hasPrefix("client/nobody at 10.0.0.1"), true)
         for _ in 0..<100 where gateway.hasWork { gateway.turn() }
-        #expect(flood.allSatisfy { gateway.connections[$0].statuses == [200] })
+        assertAll(flood) { gateway.connections[$0].statuses == [200] }
     }
 
-    @Test func retiredConnectionEndsAfterItsNextResponse() {
+    func testRetiredConnectionEndsAfterItsNextResponse() {
         let gateway = GatewayHarness()
         let caller = gateway.connect("client/a", sending: GatewayHarness.request("GET /livez"))
         gateway.retire(caller)
         gateway.turn()
-        #expect(gateway.connections[caller].statuses == [200] && !gateway.connections[caller].isOpen)
+        XCTAssertEqual(gateway.connections[caller].statuses, [200])
+        XCTAssertFalse(gateway.connections[caller].isOpen)
     }
 }

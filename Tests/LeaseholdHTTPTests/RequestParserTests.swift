@@ -1,7 +1,8 @@
 import LeaseholdHTTP
-import Testing
+import TestSupport
+import XCTest
 
-@Suite struct RequestParserTests {
+final class RequestParserTests: XCTestCase {
     /// What a parser does with some bytes: the requests as text, then the status of an error.
     static func parse(_ text: String, pieceSize: Int = .max) -> [String] {
         var parser = HTTPRequestParser()
@@ -46,48 +47,52 @@ import Testing
         ("GET http://a HTTP/1.1\r\nHost: a\r\n\r\n", ["GET / "]),
     ]
 
-    @Test(arguments: valid) func requestsAreParsedInWhateverPiecesTheyArrive(text: String, results: [String]) {
-        for size in [Int.max, 1, 7] { #expect(Self.parse(text, pieceSize: size) == results) }
+    func testRequestsAreParsedInWhateverPiecesTheyArrive() {
+        forEachCase(Self.valid) { text, results in
+            for size in [Int.max, 1, 7] { XCTAssertEqual(Self.parse(text, pieceSize: size), results) }
+        }
     }
 
-    @Test func clientsCanWaitBeforeTheySendTheBody() {
+    func testClientsCanWaitBeforeTheySendTheBody() {
         let head = "PUT /a HTTP/1.1\r\nHost: a\r\nExpect: 100-Continue\r\nContent-Length: 2\r\n\r\n"
-        #expect(Self.parse(head) == ["continue"])
-        #expect(Self.parse(head + "{}") == ["PUT /a {}"])
-        #expect(Self.parse("GET /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\n\r\n") == ["GET /a "])
+        XCTAssertEqual(Self.parse(head), ["continue"])
+        XCTAssertEqual(Self.parse(head + "{}"), ["PUT /a {}"])
+        XCTAssertEqual(Self.parse("GET /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\n\r\n"), ["GET /a "])
     }
 
     /// Requests that two servers could interpret differently are refused.
-    @Test(arguments: [
-        ("GET / HTTP/1.1\nHost: a\n\n", "400"), ("GET / HTTP/1.1\r\nHost: a\r\nX: a\rb\r\n\r\n", "400"),
-        ("GET  / HTTP/1.1\r\n", "400"), ("GET /a#b HTTP/1.1\r\n", "400"), ("GET a HTTP/1.1\r\n", "400"),
-        ("GET /\u{0} HTTP/1.1\r\n", "400"), ("GET /\r\n", "400"), ("\r\n\r\n", "400"),
-        ("GET / HTTP/1.1\r\n\r\n", "400"), ("GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", "400"),
-        ("GET http://b/ HTTP/1.1\r\nHost: a\r\n\r\n", "400"), ("GET / HTTP/1.1\r\nHost : a\r\n\r\n", "400"),
-        ("GET / HTTP/1.1\r\nHost: a\r\n folded\r\n\r\n", "400"), ("GET / HTTP/1.1\r\n: a\r\n\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +2\r\n\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2, 2\r\n\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length:\r\n\r\n", "400"),
-        ("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", "501"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0x2\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nabc\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2;a\nb\r\n", "400"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nfffffffff\r\n", "413"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n10001\r\n", "413"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 65537\r\n\r\n", "413"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 99999999999999999999\r\n\r\n", "413"),
-        ("POST / HTTP/1.1\r\nHost: a\r\nExpect: tea\r\n\r\n", "417"),
-        ("BREW / HTTP/1.1\r\n", "501"), ("PRI * HTTP/2.0\r\n", "505"),
-        ("GET /" + String(repeating: "a", count: 20_000), "414"),
-        ("GET / HTTP/1.1\r\nA: " + String(repeating: "a", count: 20_000), "431"),
-        ("GET / HTTP/1.1\r\n" + String(repeating: "A: b\r\n", count: 101), "431"),
-    ])
-    func ambiguousAndOversizedRequestsAreRefused(text: String, status: String) {
-        for size in [Int.max, 1] {
-            #expect(Self.parse(text, pieceSize: size) == [status], "\(text.prefix(80).debugDescription)")
+    func testAmbiguousAndOversizedRequestsAreRefused() {
+        let cases: [(text: String, status: String)] = [
+            ("GET / HTTP/1.1\nHost: a\n\n", "400"), ("GET / HTTP/1.1\r\nHost: a\r\nX: a\rb\r\n\r\n", "400"),
+            ("GET  / HTTP/1.1\r\n", "400"), ("GET /a#b HTTP/1.1\r\n", "400"), ("GET a HTTP/1.1\r\n", "400"),
+            ("GET /\u{0} HTTP/1.1\r\n", "400"), ("GET /\r\n", "400"), ("\r\n\r\n", "400"),
+            ("GET / HTTP/1.1\r\n\r\n", "400"), ("GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", "400"),
+            ("GET http://b/ HTTP/1.1\r\nHost: a\r\n\r\n", "400"), ("GET / HTTP/1.1\r\nHost : a\r\n\r\n", "400"),
+            ("GET / HTTP/1.1\r\nHost: a\r\n folded\r\n\r\n", "400"), ("GET / HTTP/1.1\r\n: a\r\n\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +2\r\n\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2, 2\r\n\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length:\r\n\r\n", "400"),
+            ("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", "501"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0x2\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nabc\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2;a\nb\r\n", "400"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nfffffffff\r\n", "413"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n10001\r\n", "413"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 65537\r\n\r\n", "413"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 99999999999999999999\r\n\r\n", "413"),
+            ("POST / HTTP/1.1\r\nHost: a\r\nExpect: tea\r\n\r\n", "417"),
+            ("BREW / HTTP/1.1\r\n", "501"), ("PRI * HTTP/2.0\r\n", "505"),
+            ("GET /" + String(repeating: "a", count: 20_000), "414"),
+            ("GET / HTTP/1.1\r\nA: " + String(repeating: "a", count: 20_000), "431"),
+            ("GET / HTTP/1.1\r\n" + String(repeating: "A: b\r\n", count: 101), "431"),
+        ]
+        forEachCase(cases) { text, status in
+            for size in [Int.max, 1] {
+                XCTAssertEqual(Self.parse(text, pieceSize: size), [status], "\(text.prefix(80).debugDescription)")
+            }
         }
     }
 }

@@ -1,8 +1,9 @@
 import LeaseholdBase
 import LeaseholdHTTP
-import Testing
+import TestSupport
+import XCTest
 
-@Suite struct ResponseTests {
+final class ResponseTests: XCTestCase {
     static func text(_ body: (inout [UInt8]) -> Void) -> String {
         var bytes: [UInt8] = []
         body(&bytes)
@@ -20,40 +21,42 @@ import Testing
 
         """
 
-    @Test func responsesAreComplete() {
+    func testResponsesAreComplete() {
         let response = HTTPResponse(.object([("a", .null)]))
-        #expect(
-            Self.text { response.encode(into: &$0, time: Self.time) } == "HTTP/1.1 200 OK\r\n\(Self.common)"
+        XCTAssertEqual(
+            Self.text { response.encode(into: &$0, time: Self.time) },
+            "HTTP/1.1 200 OK\r\n\(Self.common)"
                 + "Content-Length: 12\r\n\r\n{\"a\": null}\n")
         let withoutBody = Self.text {
             response.encode(into: &$0, hasBody: false, keepsConnection: false, time: Self.time)
         }
-        #expect(withoutBody.hasSuffix("Content-Length: 12\r\nConnection: close\r\n\r\n"))
+        assertHasSuffix(withoutBody, "Content-Length: 12\r\nConnection: close\r\n\r\n")
     }
 
-    @Test func pageAllowsOnlyItsOwnScript() {
+    func testPageAllowsOnlyItsOwnScript() {
         let text = Self.text { HTTPResponse.page.encode(into: &$0, time: Self.time) }
-        #expect(text.contains("\r\nContent-Security-Policy: default-src 'none'; "))
-        #expect(text.contains("script-src 'sha256-") && text.hasSuffix("</html>\n"))
+        assertContains(text, "\r\nContent-Security-Policy: default-src 'none'; ")
+        assertContains(text, "script-src 'sha256-")
+        assertHasSuffix(text, "</html>\n")
     }
 
-    @Test func errorsSayWhenToTryAgain() {
+    func testErrorsSayWhenToTryAgain() {
         var error = HTTPError(.notReady, "wait")
         error.allowedMethods = [.get, .head]
         let text = Self.text { HTTPResponse(error).encode(into: &$0, time: Self.time) }
-        #expect(text.contains("\r\nAllow: GET, HEAD\r\nRetry-After: 1\r\n"))
-        #expect(text.hasSuffix("{\"error\": \"not_ready\", \"class\": \"unavailable\", \"message\": \"wait\"}\n"))
+        assertContains(text, "\r\nAllow: GET, HEAD\r\nRetry-After: 1\r\n")
+        assertHasSuffix(text, "{\"error\": \"not_ready\", \"class\": \"unavailable\", \"message\": \"wait\"}\n")
     }
 
-    @Test func eventStreamsAreChunked() {
+    func testEventStreamsAreChunked() {
         let value = JSON.object([("event", .string("granted"))])
         let browser = HTTPEventStream(accept: "text/event-stream")
-        #expect(
-            Self.text { browser.encode([("7.1", value)], into: &$0, isChunked: true) }
-                == "24\r\nid: 7.1\ndata: {\"event\": \"granted\"}\n\n\r\n")
+        XCTAssertEqual(
+            Self.text { browser.encode([("7.1", value)], into: &$0, isChunked: true) },
+            "24\r\nid: 7.1\ndata: {\"event\": \"granted\"}\n\n\r\n")
         let program = HTTPEventStream(accept: "*/*")
-        #expect(
-            Self.text { program.encode([("7.1", value)], into: &$0, isChunked: false) } == "{\"event\": \"granted\"}\n")
-        #expect(Self.text { program.encodeHeartbeat(into: &$0, isChunked: true) } == "1\r\n \r\n")
+        XCTAssertEqual(
+            Self.text { program.encode([("7.1", value)], into: &$0, isChunked: false) }, "{\"event\": \"granted\"}\n")
+        XCTAssertEqual(Self.text { program.encodeHeartbeat(into: &$0, isChunked: true) }, "1\r\n \r\n")
     }
 }

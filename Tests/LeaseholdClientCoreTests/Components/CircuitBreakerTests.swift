@@ -1,9 +1,9 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import LeaseholdClientCore
 
-struct CircuitBreakerTests {
+final class CircuitBreakerTests: XCTestCase {
     private func time(_ milliseconds: UInt64) -> MonotonicTime { MonotonicTime(milliseconds * 1_000_000) }
 
     /// Returns a breaker that three failures have opened, and when it admits the next request.
@@ -11,38 +11,42 @@ struct CircuitBreakerTests {
         var breaker = CircuitBreaker()
         var random = RandomSource(seed: 1)
         for _ in 1...CircuitBreaker.threshold {
-            #expect(breaker.wouldAdmit(now: time(1)))
+            XCTAssertTrue(breaker.wouldAdmit(now: time(1)))
             breaker.recordFailure(now: time(1), &random)
         }
-        let until = try #require(breaker.admitsAt)
+        let until = try XCTUnwrap(breaker.admitsAt)
         return (breaker, until)
     }
 
-    @Test func threeFailuresOpenTheBreakerAndAnAnswerClosesIt() throws {
+    func testThreeFailuresOpenTheBreakerAndAnAnswerClosesIt() throws {
         var (breaker, until) = try opened()
-        #expect(!breaker.wouldAdmit(now: time(2)) && breaker.wouldAdmit(now: until))
+        XCTAssertFalse(breaker.wouldAdmit(now: time(2)))
+        XCTAssertTrue(breaker.wouldAdmit(now: until))
         breaker.recordSuccess()
-        #expect(breaker.wouldAdmit(now: time(2)) && breaker.admitsAt == nil)
+        XCTAssertTrue(breaker.wouldAdmit(now: time(2)))
+        XCTAssertNil(breaker.admitsAt)
     }
 
-    @Test func halfOpenBreakerAdmitsOneRequest() throws {
+    func testHalfOpenBreakerAdmitsOneRequest() throws {
         var (breaker, until) = try opened()
         let (first, second) = (
             breaker.admit(now: until, waiting: .seconds(1)), breaker.admit(now: until, waiting: .seconds(1))
         )
-        #expect(first && !second)
+        XCTAssertTrue(first)
+        XCTAssertFalse(second)
         var random = RandomSource(seed: 2)
         breaker.recordFailure(now: until, &random)
-        #expect(!breaker.wouldAdmit(now: until))
+        XCTAssertFalse(breaker.wouldAdmit(now: until))
     }
 
     /// The probe may be abandoned or lose its connection, and never report a result.
-    @Test func lostProbeBlocksTheBreakerOnlyForItsTimeout() throws {
+    func testLostProbeBlocksTheBreakerOnlyForItsTimeout() throws {
         var (breaker, until) = try opened()
         let isAdmitted = breaker.admit(now: until, waiting: .seconds(1))
-        #expect(isAdmitted && breaker.admitsAt == until + .seconds(1))
-        #expect(!breaker.wouldAdmit(now: until + .milliseconds(999)))
+        XCTAssertTrue(isAdmitted)
+        XCTAssertEqual(breaker.admitsAt, until + .seconds(1))
+        XCTAssertFalse(breaker.wouldAdmit(now: until + .milliseconds(999)))
         let isNextAdmitted = breaker.admit(now: until + .seconds(1), waiting: .seconds(1))
-        #expect(isNextAdmitted)
+        XCTAssertTrue(isNextAdmitted)
     }
 }

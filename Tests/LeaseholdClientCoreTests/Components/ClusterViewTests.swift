@@ -1,11 +1,11 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
 @testable import LeaseholdClientCore
 
-struct ClusterViewTests {
+final class ClusterViewTests: XCTestCase {
     private let own = ClusterID(high: 1, low: 1)
     private let other = ClusterID(high: 2, low: 2)
     private let third = ClusterID(high: 3, low: 3)
@@ -18,35 +18,37 @@ struct ClusterViewTests {
         return view
     }
 
-    @Test func replacementMustBeReportedWithoutInterruption() {
+    func testReplacementMustBeReportedWithoutInterruption() {
         var view = view()
-        #expect(view.recordOtherCluster(other, now: time(0)) == nil)
-        #expect(view.recordOtherCluster(other, now: time(9)) == nil)
-        #expect(view.recordOtherCluster(other, now: time(10)) == time(0))
+        XCTAssertNil(view.recordOtherCluster(other, now: time(0)))
+        XCTAssertNil(view.recordOtherCluster(other, now: time(9)))
+        XCTAssertEqual(view.recordOtherCluster(other, now: time(10)), time(0))
         // Another cluster, or the client's own, restarts the wait.
-        #expect(view.recordOtherCluster(third, now: time(11)) == nil)
-        #expect(view.recordOtherCluster(other, now: time(12)) == nil)
+        XCTAssertNil(view.recordOtherCluster(third, now: time(11)))
+        XCTAssertNil(view.recordOtherCluster(other, now: time(12)))
         view.recordOwnLeader()
-        #expect(!view.isSearchingForReplacement(now: time(12)))
-        #expect(view.recordOtherCluster(other, now: time(21)) == nil)
+        XCTAssertFalse(view.isSearchingForReplacement(now: time(12)))
+        XCTAssertNil(view.recordOtherCluster(other, now: time(21)))
     }
 
-    @Test func claimsOfCallersDelayTheChange() {
+    func testClaimsOfCallersDelayTheChange() {
         var view = view()
         view.recordCallerClaim(until: time(30))
-        for second in UInt64(0)..<30 { #expect(view.recordOtherCluster(other, now: time(second)) == nil) }
-        #expect(view.recordOtherCluster(other, now: time(30)) == time(20))
+        for second in UInt64(0)..<30 { XCTAssertNil(view.recordOtherCluster(other, now: time(second))) }
+        XCTAssertEqual(view.recordOtherCluster(other, now: time(30)), time(20))
     }
 
-    @Test func changeForgetsTheLogTimeOfTheOldCluster() {
+    func testChangeForgetsTheLogTimeOfTheOldCluster() {
         var view = view()
         view.recordLogTime(LogTime(500))
         view.recordCallerClaim(until: time(30))
         view.change(to: other)
-        #expect(view.id == other && view.newestLogTime == .zero && view.callerClaimsEndAt == .zero)
+        XCTAssertEqual(view.id, other)
+        XCTAssertEqual(view.newestLogTime, .zero)
+        XCTAssertEqual(view.callerClaimsEndAt, .zero)
     }
 
-    @Test func strictestValidityRuleApplies() {
+    func testStrictestValidityRuleApplies() {
         var configuration = ClientConfiguration(endpoints: [])
         configuration.validityRule = ValidityRule(driftPartsPerMillion: 0, margin: .seconds(1))
         var view = ClusterView(configuration)
@@ -55,6 +57,6 @@ struct ClusterViewTests {
             ServerHello(
                 cluster: own, node: NodeID(1), validityRule: ValidityRule(driftPartsPerMillion: 10_000, margin: .zero),
                 logTime: .zero, leader: hint))
-        #expect(view.validityRule == ValidityRule(driftPartsPerMillion: 10_000, margin: .seconds(1)))
+        XCTAssertEqual(view.validityRule, ValidityRule(driftPartsPerMillion: 10_000, margin: .seconds(1)))
     }
 }

@@ -1,18 +1,18 @@
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
 @testable import LeaseholdClientCore
 
-struct ConnectionPoolTests {
+final class ConnectionPoolTests: XCTestCase {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000))
 
-    private mutating func pool(_ endpoints: [String] = ["n1:1", "n2:2", "n3:3"]) -> ConnectionPool {
+    private func pool(_ endpoints: [String] = ["n1:1", "n2:2", "n3:3"]) -> ConnectionPool {
         ConnectionPool(ClientConfiguration(endpoints: endpoints), instance: ClientInstance(1), &context.random)
     }
 
     /// Connects an endpoint to the node with the next number.
-    private mutating func connect(_ index: Int, in pool: inout ConnectionPool) {
+    private func connect(_ index: Int, in pool: inout ConnectionPool) {
         pool.dial(index, &context)
         let connection = ConnectionID(UInt64(index) + 1)
         pool.beginHandshake(index, over: connection, cluster: .uninitialized, &context)
@@ -21,32 +21,38 @@ struct ConnectionPoolTests {
             logTime: .zero, leader: hint(nil, 0))
         pool.open(index, connection, welcome, now: context.now)
         pool.recordContact(with: index, now: context.now)
-        #expect(pool.brokenInvariant == nil)
+        XCTAssertNil(pool.brokenInvariant)
     }
 
     private func hint(_ node: UInt64?, _ term: UInt64) -> LeaderHint {
         LeaderHint(node: node.map { NodeID($0) }, clientAddress: node.map { "n\($0):\($0)" } ?? "", term: Term(term))
     }
 
-    @Test mutating func discoveredAddressIsNoAlternativeToALoadBalancer() {
+    func testDiscoveredAddressIsNoAlternativeToALoadBalancer() {
         var (balanced, listed) = (pool(["balancer:1"]), pool())
         _ = balanced.endpoint(at: "n2:2") { _ in false }
-        #expect(balanced.endpoints.count == 2 && !balanced.canHedge && listed.canHedge)
+        XCTAssertEqual(balanced.endpoints.count, 2)
+        XCTAssertFalse(balanced.canHedge)
+        XCTAssertTrue(listed.canHedge)
     }
 
-    @Test mutating func reportWithTheHigherTermWins() {
+    func testReportWithTheHigherTermWins() {
         var pool = pool()
         for index in 0..<3 { connect(index, in: &pool) }
         let first = pool.handleReport(hint(2, 5), from: 0, isPinned: { _ in false }, &context)
-        #expect(first == .leaderChanged && pool.leader == 1)
+        XCTAssertEqual(first, .leaderChanged)
+        XCTAssertEqual(pool.leader, 1)
         // The old leader does not know yet that its term has ended.
         let late = pool.handleReport(hint(3, 4), from: 2, isPinned: { _ in false }, &context)
-        #expect(late == .unchanged && pool.leader == 1)
+        XCTAssertEqual(late, .unchanged)
+        XCTAssertEqual(pool.leader, 1)
         let unknown = pool.handleReport(hint(nil, 5), from: 1, isPinned: { _ in false }, &context)
-        #expect(unknown == .leaderUnknown && pool.leader == nil && pool.brokenInvariant == nil)
+        XCTAssertEqual(unknown, .leaderUnknown)
+        XCTAssertNil(pool.leader)
+        XCTAssertNil(pool.brokenInvariant)
     }
 
-    @Test mutating func adjacentBytesBecomeOneSend() {
+    func testAdjacentBytesBecomeOneSend() {
         var pool = pool()
         connect(0, in: &pool)
         context.clearOutput()
@@ -57,32 +63,36 @@ struct ConnectionPoolTests {
             pool.queueSend(from: start, to: 0, &context)
         }
         guard context.effects.count == 1, case .send(_, 0..<3) = context.effects[0] else {
-            Issue.record("\(context.effects)")
+            XCTFail("\(context.effects)")
             return
         }
         // The driver has processed the effect. Later bytes need another one.
         pool.finishSends()
         context.outgoing.append(4)
         pool.queueSend(from: 3, to: 0, &context)
-        #expect(context.effects.count == 2)
+        XCTAssertEqual(context.effects.count, 2)
     }
 
-    @Test mutating func fullPoolReplacesOnlyUnusedDiscoveredEndpoints() {
+    func testFullPoolReplacesOnlyUnusedDiscoveredEndpoints() {
         var pool = pool(["n1:1"])
         for number in 2...ClientLimits.endpoints {
-            #expect(pool.endpoint(at: "n\(number):1", isPinned: { _ in false }) == number - 1)
+            XCTAssertEqual(pool.endpoint(at: "n\(number):1", isPinned: { _ in false }), number - 1)
         }
         let replaced = pool.endpoint(at: "new:1", isPinned: { $0 == 1 })
-        #expect(replaced == 2 && pool.endpoints[2].address == "new:1")
+        XCTAssertEqual(replaced, 2)
+        XCTAssertEqual(pool.endpoints[2].address, "new:1")
         let none = pool.endpoint(at: "newer:1", isPinned: { _ in true })
-        #expect(none == nil && pool.endpoints.count == ClientLimits.endpoints)
+        XCTAssertNil(none)
+        XCTAssertEqual(pool.endpoints.count, ClientLimits.endpoints)
     }
 
-    @Test mutating func dialIsPostponedAfterADisconnection() {
+    func testDialIsPostponedAfterADisconnection() {
         var pool = pool(["n1:1"])
         connect(0, in: &pool)
         pool.markDisconnected(0, at: context.now, shortestTTL: nil, &context)
-        #expect(pool.endpoints[0].isIdle && pool.endpoints[0].nextDialAt >= context.now)
-        #expect(pool.leader == nil && pool.brokenInvariant == nil)
+        XCTAssertTrue(pool.endpoints[0].isIdle)
+        XCTAssertGreaterThanOrEqual(pool.endpoints[0].nextDialAt, context.now)
+        XCTAssertNil(pool.leader)
+        XCTAssertNil(pool.brokenInvariant)
     }
 }

@@ -1,15 +1,15 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
 @testable import LeaseholdClientCore
 
-struct LeaseTableTests {
+final class LeaseTableTests: XCTestCase {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000_000))
     private var table = LeaseTable()
 
-    private mutating func add(
+    private func add(
         _ claim: UInt64, _ phase: ManagedLease.Phase = .held, ttl: Nanoseconds = .seconds(15)
     ) -> Int {
         let end = context.now + ttl
@@ -20,7 +20,7 @@ struct LeaseTableTests {
         if case .held = phase { table.reserve() }
         let index = table.add(details, phase, expiresAt: end, sentAt: context.now, &context)
         table.updateDeadline(index, now: context.now)
-        #expect(table.brokenInvariant == nil)
+        XCTAssertNil(table.brokenInvariant)
         return index
     }
 
@@ -28,54 +28,62 @@ struct LeaseTableTests {
         .holding(token: FencingToken(token), validFor: .seconds(15))
     }
 
-    @Test mutating func olderStatusNeverShortensALease() {
+    func testOlderStatusNeverShortensALease() {
         let index = add(1)
         let (end, now) = (table[index].expiresAt, context.now)
         let result = table.apply(holding(1), to: index, validUntil: end - .seconds(5), sentAt: now, &context)
         guard case .confirmed(nil) = result else {
-            Issue.record("\(result)")
+            XCTFail("\(result)")
             return
         }
-        #expect(table[index].expiresAt == end && table.brokenInvariant == nil)
+        XCTAssertEqual(table[index].expiresAt, end)
+        XCTAssertNil(table.brokenInvariant)
     }
 
-    @Test mutating func statusWithAnotherTokenEndsTheLease() {
+    func testStatusWithAnotherTokenEndsTheLease() {
         let index = add(1)
         let now = context.now
         let result = table.apply(holding(2), to: index, validUntil: now + .seconds(60), sentAt: now, &context)
         guard case .lost(.claimUnknown) = result else {
-            Issue.record("\(result)")
+            XCTFail("\(result)")
             return
         }
     }
 
-    @Test mutating func slotOfALostLeaseGetsANewHandle() {
+    func testSlotOfALostLeaseGetsANewHandle() {
         let first = add(1)
         let handle = table.handle(first)
         _ = table.lose(first, .released, &context)
         let second = add(2)
-        #expect(second == first && table.index(of: handle) == nil && table.handle(second) != handle)
-        #expect(context.effects.count == 1 && table.count == 1 && table.brokenInvariant == nil)
+        XCTAssertEqual(second, first)
+        XCTAssertNil(table.index(of: handle))
+        XCTAssertNotEqual(table.handle(second), handle)
+        XCTAssertEqual(context.effects.count, 1)
+        XCTAssertEqual(table.count, 1)
+        XCTAssertNil(table.brokenInvariant)
     }
 
-    @Test mutating func queuedClaimIsRenewedAtTheEndOfItsWait() {
+    func testQueuedClaimIsRenewedAtTheEndOfItsWait() {
         let index = add(1, .waiting, ttl: .seconds(60))
         let end = context.now + .seconds(2)
         table[index].waitEndsAt = end
         table.scheduleQueuedRenewal(index, sentAt: context.now, &context)
-        #expect(table[index].isUrgent && table[index].nextRenewalAt >= end)
-        #expect(table[index].nextRenewalAt <= end + .milliseconds(20))
+        XCTAssertTrue(table[index].isUrgent)
+        XCTAssertGreaterThanOrEqual(table[index].nextRenewalAt, end)
+        XCTAssertLessThanOrEqual(table[index].nextRenewalAt, end + .milliseconds(20))
     }
 
-    @Test mutating func renewalOmitsLostLeases() {
+    func testRenewalOmitsLostLeases() {
         let (first, second) = (add(1), add(2))
         var request = PendingRequest()
         request.renewedLeases = [table.handle(first), table.handle(second)]
         _ = table.lose(first, .released, &context)
         let hasLeases = table.encodeRenewal(&request, identity: "", now: context.now)
-        #expect(hasLeases && request.renewedLeases == [table.handle(second)])
+        XCTAssertTrue(hasLeases)
+        XCTAssertEqual(request.renewedLeases, [table.handle(second)])
         _ = table.lose(second, .released, &context)
         let hasMore = table.encodeRenewal(&request, identity: "", now: context.now)
-        #expect(!hasMore && table.shortestTTL == nil)
+        XCTAssertFalse(hasMore)
+        XCTAssertNil(table.shortestTTL)
     }
 }

@@ -1,11 +1,12 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdClientCore
 
-struct RequestTableTests {
+final class RequestTableTests: XCTestCase {
     private let now = MonotonicTime(1_000_000_000)
 
     private func table(_ adjust: (inout ClientConfiguration) -> Void = { _ in }) -> RequestTable {
@@ -18,25 +19,27 @@ struct RequestTableTests {
         Acquire(name: "jobs/a", holder: "h", ttl: .seconds(15), wait: wait)
     }
 
-    @Test func handleIsInvalidAfterCompletion() throws {
+    func testHandleIsInvalidAfterCompletion() throws {
         var table = table()
         let first = try table.submit(.get, timeout: nil, now: now)
         let handle = table.handle(first)
-        #expect(table.index(of: handle) == first)
+        XCTAssertEqual(table.index(of: handle), first)
         table.complete(first)
         let second = try table.submit(.get, timeout: nil, now: now)
-        #expect(second == first && table.index(of: handle) == nil && table.brokenInvariant == nil)
+        XCTAssertEqual(second, first)
+        XCTAssertNil(table.index(of: handle))
+        XCTAssertNil(table.brokenInvariant)
     }
 
-    @Test func postponedRequestEndsAtItsDeadline() throws {
+    func testPostponedRequestEndsAtItsDeadline() throws {
         var table = table()
         let index = try table.submit(.get, timeout: .seconds(1), now: now)
         table.postpone(index, until: now + .seconds(60))
-        #expect(table[index].phaseEndsAt == now + .seconds(1))
-        #expect(table.nextDeadline <= now + .seconds(1))
+        XCTAssertEqual(table[index].phaseEndsAt, now + .seconds(1))
+        XCTAssertLessThanOrEqual(table.nextDeadline, now + .seconds(1))
     }
 
-    @Test func queuedAcquiresDoNotUseTheRequestLimit() throws {
+    func testQueuedAcquiresDoNotUseTheRequestLimit() throws {
         var table = table { $0.maxConcurrentRequests = 1 }
         for number in UInt32(0)..<10 {
             let index = try table.submit(.acquire, timeout: nil, now: now)
@@ -46,46 +49,52 @@ struct RequestTableTests {
             table.beginWait(index, for: .forever, position: 1, now: now)
             table.setQueued(index, claim: LeaseHandle(slot: number, generation: 1))
         }
-        #expect(table.queuedCount == 10 && table.callerRequestCount == 0 && table.brokenInvariant == nil)
+        XCTAssertEqual(table.queuedCount, 10)
+        XCTAssertEqual(table.callerRequestCount, 0)
+        XCTAssertNil(table.brokenInvariant)
         _ = try table.submit(.get, timeout: nil, now: now)
-        #expect(throws: SubmissionError.tooManyRequests) {
+        assertThrows(SubmissionError.tooManyRequests) {
             try table.submit(.get, timeout: nil, now: now)
         }
     }
 
     /// The cluster can only find the acquire while its number counts as unanswered.
-    @Test func cancelledAcquireStaysUnansweredUntilItsCancelCompletes() throws {
+    func testCancelledAcquireStaysUnansweredUntilItsCancelCompletes() throws {
         var table = table()
         let acquire = acquire()
         let index = try table.submit(.acquire, timeout: nil, now: now)
         table[index].command = .acquire(acquire)
         table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
-        let target = RequestID(instance: ClientInstance(1), sequence: try #require(table[index].sequence))
+        let target = RequestID(instance: ClientInstance(1), sequence: try XCTUnwrap(table[index].sequence))
         table.replaceByCancel(index, of: acquire, target, deadline: now + .seconds(30))
         table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
-        #expect(try lowestUnanswered(table[index].body) == target.sequence)
+        XCTAssertEqual(try lowestUnanswered(table[index].body), target.sequence)
         table.complete(index)
         let next = try table.submit(.command, timeout: nil, now: now)
         table[next].command = .release(ClaimReference(id: ClaimID(1), name: "jobs/a"))
         table.encode(next, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
-        #expect(try lowestUnanswered(table[next].body) == RequestSequence(3) && table.brokenInvariant == nil)
+        XCTAssertEqual(try lowestUnanswered(table[next].body), RequestSequence(3))
+        XCTAssertNil(table.brokenInvariant)
     }
 
     private func lowestUnanswered(_ body: [UInt8]) throws -> RequestSequence? {
         try Command(decoding: body.span.bytes).header.lowestUnanswered
     }
 
-    @Test func failedRenewalIsRemovedUnlessAnAnswerMayArrive() {
+    func testFailedRenewalIsRemovedUnlessAnAnswerMayArrive() {
         var table = table()
         let unsent = table.addRenewal(now: now)
         table.awaitLateAnswer(unsent, at: now)
-        #expect(table.count == 0 && table.brokenInvariant == nil)
+        XCTAssertEqual(table.count, 0)
+        XCTAssertNil(table.brokenInvariant)
         let sent = table.addRenewal(now: now)
         table.recordAttempt(
             sent,
             Attempt(
                 correlation: 1, sentAt: now, connection: ConnectionID(1), endpoint: 0, isForwarded: false))
         table.awaitLateAnswer(sent, at: now)
-        #expect(table[sent].phase == .awaitingLateAnswer && table.count == 1 && table.brokenInvariant == nil)
+        XCTAssertEqual(table[sent].phase, .awaitingLateAnswer)
+        XCTAssertEqual(table.count, 1)
+        XCTAssertNil(table.brokenInvariant)
     }
 }

@@ -1,24 +1,27 @@
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdClientCore
 
-struct WatchTableTests {
+final class WatchTableTests: XCTestCase {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000))
     private let configuration = ClientConfiguration(endpoints: ["n1:1", "n2:2"])
 
-    @Test mutating func tableWithoutWatchesDialsNoNode() {
+    func testTableWithoutWatchesDialsNoNode() {
         var connections = ConnectionPool(configuration, instance: ClientInstance(1), &context.random)
         var watches = WatchTable(configuration)
         let watch = watches.add(.prefix("jobs/"), after: nil)
         watches.remove(watch, &connections, &context)
         let endpoint = watches.maintain(handledUntil: context.now, &connections, &context)
-        #expect(endpoint == nil && context.effects.isEmpty && watches.brokenInvariant == nil)
-        #expect(watches.nextDeadline(connections, now: context.now) == .never)
+        XCTAssertNil(endpoint)
+        assertEmpty(context.effects)
+        XCTAssertNil(watches.brokenInvariant)
+        XCTAssertEqual(watches.nextDeadline(connections, now: context.now), .never)
     }
 
-    @Test mutating func disconnectionMovesTheWatchesToAnotherEndpoint() {
+    func testDisconnectionMovesTheWatchesToAnotherEndpoint() {
         var connections = ConnectionPool(configuration, instance: ClientInstance(1), &context.random)
         var watches = WatchTable(configuration)
         _ = watches.add(.prefix("jobs/"), after: nil)
@@ -30,17 +33,20 @@ struct WatchTableTests {
             if dialed.filter({ $0 }).count == 2 { break }
             watches.handleDisconnection(of: index, at: context.now)
         }
-        #expect(dialed == [true, true] && watches.brokenInvariant == nil)
+        XCTAssertEqual(dialed, [true, true])
+        XCTAssertNil(watches.brokenInvariant)
     }
 
-    @Test mutating func removedWatchHasNoPosition() {
+    func testRemovedWatchHasNoPosition() {
         var connections = ConnectionPool(configuration, instance: ClientInstance(1), &context.random)
         var watches = WatchTable(configuration)
         let position = EventPosition.end(of: LogIndex(7))
         let first = watches.add(.name("jobs/a"), after: position)
-        #expect(watches.position(of: first) == position)
+        XCTAssertEqual(watches.position(of: first), position)
         watches.remove(first, &connections, &context)
         let second = watches.add(.name("jobs/b"), after: nil)
-        #expect(watches.position(of: first) == nil && second.slot == first.slot && watches.count == 1)
+        XCTAssertNil(watches.position(of: first))
+        XCTAssertEqual(second.slot, first.slot)
+        XCTAssertEqual(watches.count, 1)
     }
 }

@@ -2,7 +2,7 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
-import Testing
+import XCTest
 
 enum SentFrame {
     case hello(ClientHello)
@@ -67,7 +67,7 @@ struct ClientHarness {
     /// Ends a turn and records its effects.
     mutating func turn() {
         core.endTurn(now: now)
-        if let broken = core.brokenInvariant { Issue.record("\(broken)") }
+        if let broken = core.brokenInvariant { XCTFail("\(broken)") }
         var next = 0
         while next < core.effects.count {
             record(core.effects[next])
@@ -98,7 +98,7 @@ struct ClientHarness {
         var rest = bytes
         while !rest.isEmpty {
             guard case .frame(let header, let range, let consumed) = FrameParser.next(in: rest.span.bytes) else {
-                Issue.record("the client sent bytes that are no frame")
+                XCTFail("the client sent bytes that are no frame")
                 return
             }
             let body = Array(rest[range])
@@ -118,10 +118,10 @@ struct ClientHarness {
                     requests.append(request)
                 case .pushAcknowledgement:
                     acknowledgedBytes.append(try PushAcknowledgement(decoding: body.span.bytes).bytes)
-                default: Issue.record("the client sent a frame of kind \(header.kind)")
+                default: XCTFail("the client sent a frame of kind \(header.kind)")
                 }
             } catch {
-                Issue.record("the client sent a frame that cannot be read: \(error)")
+                XCTFail("the client sent a frame that cannot be read: \(error)")
             }
         }
     }
@@ -133,7 +133,7 @@ struct ClientHarness {
             now = max(now, core.deadline)
             turn()
             if now == before, core.deadline <= now {
-                Issue.record("the deadline did not advance")
+                XCTFail("the deadline did not advance")
                 return
             }
         }
@@ -164,7 +164,7 @@ struct ClientHarness {
 
     mutating func receive(_ connection: ConnectionID, _ bytes: [UInt8]) {
         let consumed = core.received(connection, bytes.span.bytes, now: now)
-        #expect(consumed == bytes.count)
+        XCTAssertEqual(consumed, bytes.count)
         turn()
     }
 
@@ -193,7 +193,7 @@ struct ClientHarness {
     mutating func lead() -> ConnectionID {
         turn()
         guard let address = dials.last?.address, let connection = accept(address) else {
-            Issue.record("nothing was dialed")
+            XCTFail("nothing was dialed")
             return ConnectionID(0)
         }
         leader = UInt64((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1)

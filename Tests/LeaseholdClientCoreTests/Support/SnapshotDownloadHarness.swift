@@ -5,7 +5,7 @@ import LeaseholdClientCore
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 /// A download from three simulated nodes.
 struct SnapshotDownloadHarness {
@@ -139,7 +139,7 @@ struct SnapshotDownloadHarness {
             list.encodeFrame(client.makeHeader(request, .members), into: &frame)
         case .snapshot:
             guard let requestCount = try? SnapshotRequest(decoding: request.body.span.bytes) else {
-                Issue.record("the request cannot be read")
+                XCTFail("the request cannot be read")
                 return
             }
             nodes[node].requestCount += 1
@@ -149,7 +149,7 @@ struct SnapshotDownloadHarness {
                 guard nodes[node].isUp else { return }
             }
             answer(requestCount, request, by: node, into: &frame)
-        default: Issue.record("asks for \(request.operation)")
+        default: XCTFail("asks for \(request.operation)")
         }
         if !frame.isEmpty { client.receive(request.connection, frame) }
     }

@@ -3,7 +3,8 @@ import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdSystem
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
 /// A node that answers handshakes and status requests on its own thread.
 private final class StatusNode: Sendable {
@@ -66,7 +67,7 @@ private final class StatusNode: Sendable {
     }
 }
 
-struct ClusterProbeTests {
+final class ClusterProbeTests: XCTestCase {
     static func status(_ id: UInt64, at endpoint: Endpoint, knowing others: [(UInt64, Endpoint)] = []) -> NodeStatus {
         NodeStatus(
             cluster: ClusterID(high: 1, low: 2), identity: NodeIdentity(node: NodeID(id), incarnation: Incarnation(9)),
@@ -77,53 +78,54 @@ struct ClusterProbeTests {
             })
     }
 
-    @Test func membersOfANodeAreAskedToo() throws {
+    func testMembersOfANodeAreAskedToo() throws {
         let second = try StatusNode { Self.status(2, at: $0) }
         let first = try StatusNode { Self.status(1, at: $0, knowing: [(2, second.endpoint)]) }
         let statuses = try ClusterProbe.statuses(from: [first.endpoint], within: .seconds(20))
-        #expect(statuses.map(\.identity.node) == [NodeID(1), NodeID(2)])
+        XCTAssertEqual(statuses.map(\.identity.node), [NodeID(1), NodeID(2)])
         first.stop()
         second.stop()
     }
 
-    @Test func unreachableNodesAreLeftOut() throws {
+    func testUnreachableNodesAreLeftOut() throws {
         let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
         let gone = listener.endpoint
         _ = consume listener
         let node = try StatusNode { Self.status(3, at: $0, knowing: [(2, gone)]) }
         let statuses = try ClusterProbe.statuses(from: [gone, node.endpoint], within: .seconds(20))
-        #expect(statuses.map(\.identity.node) == [NodeID(3)])
+        XCTAssertEqual(statuses.map(\.identity.node), [NodeID(3)])
         node.stop()
     }
 
-    @Test func endpointsOfDifferentClustersAreRefused() throws {
+    func testEndpointsOfDifferentClustersAreRefused() throws {
         let (here, there) = (ClusterID(high: 1, low: 2), ClusterID(high: 3, low: 4))
         let ports = (1...4).map { Endpoint.internet(host: "127.0.0.1", port: 7400 + $0) }
         try ClusterProbe.requireSingleCluster([(ports[0], here), (ports[1], .uninitialized), (ports[2], here)])
-        let failure = #expect(throws: CommandError.self) {
+        let failure = assertThrows(CommandError.self) {
             try ClusterProbe.requireSingleCluster([
                 (ports[0], here), (ports[1], there), (ports[2], here), (ports[3], .uninitialized),
             ])
         }
-        #expect(failure?.code == .wrongCluster)
-        #expect(
-            failure?.message
-                == "nothing was done: the endpoints belong to different clusters: 127.0.0.1:7401, 127.0.0.1:7403 to cluster "
+        XCTAssertEqual(failure?.code, .wrongCluster)
+        XCTAssertEqual(
+            failure?.message,
+            "nothing was done: the endpoints belong to different clusters: 127.0.0.1:7401, 127.0.0.1:7403 to cluster "
                 + "\(here); 127.0.0.1:7402 to cluster \(there); give those of one cluster")
     }
 
-    @Test func nodesReportTheirCluster() throws {
+    func testNodesReportTheirCluster() throws {
         let node = try StatusNode { Self.status(1, at: $0) }
         let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
         let gone = listener.endpoint
         _ = consume listener
         let found = try ClusterProbe.clusters(at: [gone, node.endpoint], within: .seconds(20)).all
-        #expect(found.map(\.endpoint) == [node.endpoint] && found.map(\.cluster) == [ClusterID(high: 1, low: 2)])
+        XCTAssertEqual(found.map(\.endpoint), [node.endpoint])
+        XCTAssertEqual(found.map(\.cluster), [ClusterID(high: 1, low: 2)])
         node.stop()
     }
 
     /// Another cluster may have taken over a member's address, which the user has not given.
-    @Test func otherClustersAtMemberAddressesAreLeftOut() throws {
+    func testOtherClustersAtMemberAddressesAreLeftOut() throws {
         let own = Self.status(1, at: .internet(host: "127.0.0.1", port: 7401))
         var other = Self.status(2, at: .internet(host: "127.0.0.1", port: 7402))
         other.cluster = ClusterID(high: 3, low: 4)
@@ -131,14 +133,14 @@ struct ClusterProbeTests {
             endpoint: .internet(host: "127.0.0.1", port: 7401), isNamed: true, status: own)
         var learnt = ClusterProbe.FoundNode(
             endpoint: .internet(host: "127.0.0.1", port: 7402), isNamed: false, status: other)
-        #expect(try ClusterProbe.statusesOfSingleCluster([named, learnt]).map(\.identity.node) == [NodeID(1)])
+        XCTAssertEqual(try ClusterProbe.statusesOfSingleCluster([named, learnt]).map(\.identity.node), [NodeID(1)])
         learnt.isNamed = true
-        #expect(throws: CommandError.self) { _ = try ClusterProbe.statusesOfSingleCluster([named, learnt]) }
+        assertThrows(CommandError.self) { _ = try ClusterProbe.statusesOfSingleCluster([named, learnt]) }
     }
 
-    @Test func silentNodesDoNotExceedTheTimeout() throws {
+    func testSilentNodesDoNotExceedTheTimeout() throws {
         let silent = try StatusNode { _ in nil }
-        #expect(try ClusterProbe.statuses(from: [silent.endpoint], within: .milliseconds(1)) == [])
+        XCTAssertEqual(try ClusterProbe.statuses(from: [silent.endpoint], within: .milliseconds(1)), [])
         silent.stop()
     }
 }

@@ -2,10 +2,11 @@ import CommandLineToolkit
 import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
 /// Tests bash only, because it is installed everywhere. The scripts for other shells use the same lists.
-struct CompletionTests {
+final class CompletionTests: XCTestCase {
     static let script = CompletionScript(commands: Subcommand.all)
 
     /// Runs bash. Returns its exit status and the words of its output.
@@ -27,39 +28,41 @@ struct CompletionTests {
             eval "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _leasehold; printf '%s\\n' "${COMPREPLY[@]}"
             """
         let (status, output) = try bash(["-c", program, script.text(for: .bash)] + line)
-        #expect(status == .exited(0))
+        XCTAssertEqual(status, .exited(0))
         return output
     }
 
-    @Test func bashAcceptsTheScript() throws {
+    func testBashAcceptsTheScript() throws {
         let (status, output) = try Self.bash(["-n", "-c", Self.script.text(for: .bash)])
-        #expect(status == .exited(0) && output == [], "\(output)")
+        XCTAssertEqual(status, .exited(0), "\(output)")
+        XCTAssertEqual(output, [], "\(output)")
     }
 
-    @Test func commandsFlagsAndValuesAreCompleted() throws {
-        #expect(try Self.offers(["leasehold", "ren"]) == ["renew"])
-        #expect(try Self.offers(["leasehold", "--endpoints", "a:1", "acq"]) == ["acquire"])
-        #expect(try Self.offers(["leasehold", "node", "re"]) == ["remove", "replace"])
-        #expect(try Self.offers(["leasehold", "node", "remove", "--fo"]) == ["--force"])
-        #expect(try Self.offers(["leasehold", "get", "jobs/a", "--st"]) == ["--stale"])
-        #expect(try Self.offers(["leasehold", "get", "-o", "j"]) == ["json", "jsonl"])
-        #expect(try Self.offers(["leasehold", "get", "--output", "=", "t"]) == ["table"])
-        #expect(try Self.offers(["leasehold", "completion", ""]) == ["bash", "zsh", "fish"])
-        #expect(try Self.offers(["leasehold", "run", "x", "--on-lost", ""]) == ["term", "kill"])
+    func testCommandsFlagsAndValuesAreCompleted() throws {
+        XCTAssertEqual(try Self.offers(["leasehold", "ren"]), ["renew"])
+        XCTAssertEqual(try Self.offers(["leasehold", "--endpoints", "a:1", "acq"]), ["acquire"])
+        XCTAssertEqual(try Self.offers(["leasehold", "node", "re"]), ["remove", "replace"])
+        XCTAssertEqual(try Self.offers(["leasehold", "node", "remove", "--fo"]), ["--force"])
+        XCTAssertEqual(try Self.offers(["leasehold", "get", "jobs/a", "--st"]), ["--stale"])
+        XCTAssertEqual(try Self.offers(["leasehold", "get", "-o", "j"]), ["json", "jsonl"])
+        XCTAssertEqual(try Self.offers(["leasehold", "get", "--output", "=", "t"]), ["table"])
+        XCTAssertEqual(try Self.offers(["leasehold", "completion", ""]), ["bash", "zsh", "fish"])
+        XCTAssertEqual(try Self.offers(["leasehold", "run", "x", "--on-lost", ""]), ["term", "kill"])
         // The command after -- is completed as usual.
-        #expect(try Self.offers(["leasehold", "run", "x", "--", "base6"]).contains("base64"))
-        #expect(try Self.offers(["leasehold", "run", "x", "--", "ls", "--a"]) == [])
+        assertContains(try Self.offers(["leasehold", "run", "x", "--", "base6"]), "base64")
+        XCTAssertEqual(try Self.offers(["leasehold", "run", "x", "--", "ls", "--a"]), [])
     }
 
-    @Test func allScriptsContainAllCommandsAndFlags() {
+    func testAllScriptsContainAllCommandsAndFlags() {
         for shell in CompletionScript.Shell.allCases {
             let text = Self.script.text(for: shell)
             for command in Subcommand.all {
-                for word in command.name.split(separator: " ") { #expect(text.contains(word), "\(word) in \(shell)") }
+                for word in command.name.split(separator: " ") {
+                    assertContains(text, String(word), "\(word) in \(shell)")
+                }
                 for flag in command.flags {
-                    #expect(
-                        text.contains(shell == .fish ? "-l \(flag.name) " : "--\(flag.name)"),
-                        "\(flag.name) in \(shell)")
+                    assertContains(
+                        text, shell == .fish ? "-l \(flag.name) " : "--\(flag.name)", "\(flag.name) in \(shell)")
                 }
             }
         }

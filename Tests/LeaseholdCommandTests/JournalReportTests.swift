@@ -4,9 +4,10 @@ import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct JournalReportTests {
+final class JournalReportTests: XCTestCase {
     static let identity = JournalIdentity(node: NodeID(2), incarnation: Incarnation(9))
     static let segment = JournalInspector.Item.segment(
         name: "journal/a.seg",
@@ -31,7 +32,7 @@ struct JournalReportTests {
         return summary
     }
 
-    @Test func summaryCountsItemsAndKeepsTheFirstDamage() throws {
+    func testSummaryCountsItemsAndKeepsTheFirstDamage() throws {
         let damage = JournalError.corrupt(file: "journal/a.seg", offset: 512, reason: "bad checksum")
         let summary = try Self.summary([
             Self.segment, Self.batch, .record(.hardState(term: Term(4), votedFor: NodeID(1))), .record(Self.entry),
@@ -39,24 +40,24 @@ struct JournalReportTests {
             .damage(.corrupt(file: "other", offset: 1, reason: "later")),
         ])
         let text = JSON.object(summary.jsonFields).text
-        #expect(text.contains(#"{"node": 2, "incarnation": "0000000000000009", "cluster": null, "term": 4"#))
-        #expect(text.contains(#""last": 7, "commit": 6, "segment_count": 1, "batch_count": 1, "entry_count": 1"#))
-        #expect(text.contains(#""torn": {"file": "journal/a.seg", "offset": 224}"#))
-        #expect(text.hasSuffix(#""first_damage": {"file": "journal/a.seg", "offset": 512, "reason": "bad checksum"}}"#))
-        #expect(summary.table.contains("first damage  journal/a.seg at offset 512: bad checksum\n"))
+        assertContains(text, #"{"node": 2, "incarnation": "0000000000000009", "cluster": null, "term": 4"#)
+        assertContains(text, #""last": 7, "commit": 6, "segment_count": 1, "batch_count": 1, "entry_count": 1"#)
+        assertContains(text, #""torn": {"file": "journal/a.seg", "offset": 224}"#)
+        assertHasSuffix(text, #""first_damage": {"file": "journal/a.seg", "offset": 512, "reason": "bad checksum"}}"#)
+        assertContains(summary.table, "first damage  journal/a.seg at offset 512: bad checksum\n")
     }
 
-    @Test func diskErrorsAreThrown() throws {
+    func testDiskErrorsAreThrown() throws {
         let error = JournalError.disk(DiskError(.failed(code: 5)), call: "read", file: "journal/a.seg")
-        #expect(throws: error) { _ = try Self.summary([.damage(error)]) }
+        assertThrows(error) { _ = try Self.summary([.damage(error)]) }
     }
 
-    @Test func membershipsShowVotersAndLearners() throws {
+    func testMembershipsShowVotersAndLearners() throws {
         let members = (1...4 as ClosedRange<UInt64>).map {
             Member(id: NodeID($0), peerAddress: "p:\($0)", clientAddress: "c:\($0)", incarnation: Incarnation($0))
         }
         func words(_ voters: [UInt64], _ outgoing: [UInt64], _ learners: [UInt64]) throws -> String {
-            let membership = try #require(
+            let membership = try XCTUnwrap(
                 Membership(
                     clusterID: ClusterID(high: 1, low: 2), members: members, voters: voters.map { NodeID($0) },
                     outgoing: outgoing.map { NodeID($0) }, learners: learners.map { NodeID($0) }))
@@ -66,12 +67,12 @@ struct JournalReportTests {
                 payloadCount: payload.count)
             return JournalFormatter.text(.entry(header, payload: 0..<payload.count), payload: payload)
         }
-        #expect(try words([1, 2, 3], [], [4]).contains(": voters 1, 2, 3; learners 4; 1=p:1/c:1 incarnation "))
-        #expect(
-            try words([1, 2, 4], [1, 2, 3], []).contains(": joint, voters of the new 1, 2, 4 and of the old 1, 2, 3; "))
+        assertContains(try words([1, 2, 3], [], [4]), ": voters 1, 2, 3; learners 4; 1=p:1/c:1 incarnation ")
+        assertContains(
+            try words([1, 2, 4], [1, 2, 3], []), ": joint, voters of the new 1, 2, 4 and of the old 1, 2, 3; ")
     }
 
-    @Test func allFormatsAreWellFormed() throws {
+    func testAllFormatsAreWellFormed() throws {
         let items: [JournalInspector.Item] = [
             Self.segment, Self.batch, .record(.truncation(after: LogIndex(3))), Self.batch, Self.segment,
         ]
@@ -82,22 +83,22 @@ struct JournalReportTests {
             return writer.takeText()
         }
         let json = try text(.json)
-        #expect(json.hasSuffix("\"batches\": []}]}\n"))
-        #expect(json.contains(#""records": [{"kind": "truncation", "after": 3}]}, {"kind": "batch""#))
-        #expect(json.filter { $0 == "{" }.count == json.filter { $0 == "}" }.count)
-        #expect(json.filter { $0 == "[" }.count == json.filter { $0 == "]" }.count)
+        assertHasSuffix(json, "\"batches\": []}]}\n")
+        assertContains(json, #""records": [{"kind": "truncation", "after": 3}]}, {"kind": "batch""#)
+        XCTAssertEqual(json.filter { $0 == "{" }.count, json.filter { $0 == "}" }.count)
+        XCTAssertEqual(json.filter { $0 == "[" }.count, json.filter { $0 == "]" }.count)
         let lines = try text(.jsonl).split(separator: "\n")
-        #expect(lines.count == 1 + items.count)
-        #expect(lines.allSatisfy { $0.hasPrefix("{\"kind\": ") && $0.hasSuffix("}") })
-        #expect(try text(.table).contains("    entries after 3 are deleted\n"))
+        XCTAssertEqual(lines.count, 1 + items.count)
+        assertAll(lines) { $0.hasPrefix("{\"kind\": ") && $0.hasSuffix("}") }
+        assertContains(try text(.table), "    entries after 3 are deleted\n")
     }
 
-    @Test func entriesShowTheirCommand() {
+    func testEntriesShowTheirCommand() {
         var payload: [UInt8] = []
         Command.renew([Renewal(claimID: ClaimID(5), name: "jobs/a")]).encode(into: &payload)
-        #expect(JournalFormatter.text(Self.entry, payload: payload) == "entry 7 term 3 at 5ms renew jobs/a claim c5")
-        #expect(
-            JournalFormatter.record(Self.entry, payload: [1]).text.contains(
-                "1 bytes that this version cannot decode"))
+        XCTAssertEqual(
+            JournalFormatter.text(Self.entry, payload: payload), "entry 7 term 3 at 5ms renew jobs/a claim c5")
+        assertContains(
+            JournalFormatter.record(Self.entry, payload: [1]).text, "1 bytes that this version cannot decode")
     }
 }

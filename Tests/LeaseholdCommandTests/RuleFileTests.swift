@@ -3,10 +3,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct RuleFileTests {
-    @Test func fileHasARuleInEachLine() throws {
+final class RuleFileTests: XCTestCase {
+    func testFileHasARuleInEachLine() throws {
         let file = try RuleFile(
             """
             # identity            right    names that begin with
@@ -16,36 +17,44 @@ struct RuleFileTests {
             *  read
             """, path: "rules")
         let rules = file.rules
-        #expect(
-            rules == [
+        XCTAssertEqual(
+            rules,
+            [
                 RightsRule(identity: "client/worker-*", right: .hold, prefix: "jobs/"),
                 RightsRule(identity: "client/web", right: .read, prefix: "my services/"),
                 RightsRule(identity: "*", right: .read, prefix: ""),
             ])
         var rights = ClusterRights()
         let isValid = rights.setRules(rules, version: 1)
-        #expect(isValid)
+        XCTAssertTrue(isValid)
         let shown = try RuleFile(rights.text, path: "output")
-        #expect(shown.rules == rules && shown.version == 1 && file.version == nil)
+        XCTAssertEqual(shown.rules, rules)
+        XCTAssertEqual(shown.version, 1)
+        XCTAssertNil(file.version)
     }
 
-    @Test(arguments: ["\r\n", "\r"]) func fileFromAnotherSystemHasTheSameRules(end: String) throws {
-        let file = try RuleFile("\u{FEFF}# version 7 of the rules\(end)client/a hold jobs/ \(end)", path: "rules")
-        #expect(file.rules == [RightsRule(identity: "client/a", right: .hold, prefix: "jobs/")] && file.version == 7)
+    func testFileFromAnotherSystemHasTheSameRules() {
+        forEachCase(["\r\n", "\r"]) { end in
+            let file = try RuleFile("\u{FEFF}# version 7 of the rules\(end)client/a hold jobs/ \(end)", path: "rules")
+            XCTAssertEqual(file.rules, [RightsRule(identity: "client/a", right: .hold, prefix: "jobs/")])
+            XCTAssertEqual(file.version, 7)
+        }
     }
 
-    @Test(arguments: [
-        ("client/a", "line 1: a rule needs"),
-        ("# x\nclient/a write x", "line 2: a right is read, hold, manage or backup"),
-        ("client/*a hold", "* only at their end"), ("worker hold jobs/", "did you mean client/worker?"),
-        (String(repeating: "client/a hold\n", count: 65), "64 of them may match"),
-    ])
-    func mistakesAreExplained(text: String, words: String) {
-        let error = #expect(throws: CommandError.self) { try RuleFile(text, path: "rules") }
-        #expect(error?.message.contains(words) == true, "\(String(describing: error))")
+    func testMistakesAreExplained() {
+        let cases: [(text: String, words: String)] = [
+            ("client/a", "line 1: a rule needs"),
+            ("# x\nclient/a write x", "line 2: a right is read, hold, manage or backup"),
+            ("client/*a hold", "* only at their end"), ("worker hold jobs/", "did you mean client/worker?"),
+            (String(repeating: "client/a hold\n", count: 65), "64 of them may match"),
+        ]
+        forEachCase(cases) { text, words in
+            let error = assertThrows(CommandError.self) { try RuleFile(text, path: "rules") }
+            XCTAssertEqual(error?.message.contains(words), true, "\(String(describing: error))")
+        }
     }
 
-    @Test func holdersThatLoseTheirRightAreListed() throws {
+    func testHoldersThatLoseTheirRightAreListed() throws {
         let names = [("jobs/a", "client/a"), ("jobs/b", "client/b"), ("other", "client/a"), ("plain", "")]
         let leases = names.enumerated().map { number, name in
             let holder = LeaseView.Holder(
@@ -63,11 +72,12 @@ struct RuleFileTests {
             affected.add(page)
             return affected.error
         }
-        let found = try #require(try error("client/a hold jobs/"))
-        #expect(found.code == .forceRequired)
-        #expect(
-            found.message.contains(": jobs/b (client/b), other (client/a), plain (a client without an identity); add"))
-        #expect(found.json.text.contains(#""holder_count": 3, "holders": [{"name": "jobs/b", "claim": "c1", "#))
-        #expect(try error("* hold") == nil && error("") != nil)
+        let found = try XCTUnwrap(try error("client/a hold jobs/"))
+        XCTAssertEqual(found.code, .forceRequired)
+        assertContains(
+            found.message, ": jobs/b (client/b), other (client/a), plain (a client without an identity); add")
+        assertContains(found.json.text, #""holder_count": 3, "holders": [{"name": "jobs/b", "claim": "c1", "#)
+        XCTAssertNil(try error("* hold"))
+        XCTAssertNotNil(try error(""))
     }
 }

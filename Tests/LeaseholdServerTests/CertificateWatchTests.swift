@@ -2,9 +2,9 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdServer
 import LeaseholdSystem
-import Testing
+import XCTest
 
-struct CertificateWatchTests {
+final class CertificateWatchTests: XCTestCase {
     /// A folder whose files are one word. Only words in `usable` can be loaded.
     private struct Folder {
         static let day = CertificateValidity(from: .zero, until: WallTime.zero + .seconds(86_400))
@@ -28,37 +28,40 @@ struct CertificateWatchTests {
         }
     }
 
-    @Test func eachRejectedFileIsLoggedOnce() {
+    func testEachRejectedFileIsLoggedOnce() {
         var folder = Folder()
         for (round, files) in ["bad", "worse", nil].enumerated() {
             let events = (0..<20).map { folder.check(files, at: Int64(20 * round + $0)) }
-            #expect(events == [[], ["certificate_invalid"]] + Array(repeating: [], count: 18))
-            #expect(folder.watch.files == "first" && folder.watch.rejection != nil)
+            XCTAssertEqual(events, [[], ["certificate_invalid"]] + Array(repeating: [], count: 18))
+            XCTAssertEqual(folder.watch.files, "first")
+            XCTAssertNotNil(folder.watch.rejection)
         }
-        #expect(folder.loadCount == 2 * 5)
-        #expect(folder.check("first", at: 60) == [])
-        #expect(folder.watch.rejection == nil)
+        XCTAssertEqual(folder.loadCount, 2 * 5)
+        XCTAssertEqual(folder.check("first", at: 60), [])
+        XCTAssertNil(folder.watch.rejection)
     }
 
-    @Test func filesInTheMiddleOfAChangeAreNotReported() {
+    func testFilesInTheMiddleOfAChangeAreNotReported() {
         var folder = Folder()
-        #expect(folder.check("half", at: 0) == [])
-        #expect(folder.watch.needsSecondCheck && folder.watch.rejection == nil)
-        #expect(folder.check("second", at: 1) == ["certificate_loaded"])
-        #expect(!folder.watch.needsSecondCheck && folder.watch.files == "second")
+        XCTAssertEqual(folder.check("half", at: 0), [])
+        XCTAssertTrue(folder.watch.needsSecondCheck)
+        XCTAssertNil(folder.watch.rejection)
+        XCTAssertEqual(folder.check("second", at: 1), ["certificate_loaded"])
+        XCTAssertFalse(folder.watch.needsSecondCheck)
+        XCTAssertEqual(folder.watch.files, "second")
     }
 
-    @Test func filesThatBecomeValidAreLoaded() {
+    func testFilesThatBecomeValidAreLoaded() {
         var folder = Folder()
-        #expect(folder.check("early", at: 0) + folder.check("early", at: 1) == ["certificate_invalid"])
+        XCTAssertEqual(folder.check("early", at: 0) + folder.check("early", at: 1), ["certificate_invalid"])
         folder.usable.append("early")
-        #expect(folder.check("early", at: 11) == ["certificate_loaded"])
-        #expect(folder.watch.rejection == nil)
+        XCTAssertEqual(folder.check("early", at: 11), ["certificate_loaded"])
+        XCTAssertNil(folder.watch.rejection)
     }
 
-    @Test func certificateOfOneDayWarnsThreeTimes() {
+    func testCertificateOfOneDayWarnsThreeTimes() {
         var folder = Folder()
         let minutes = (Int64(0)..<1_500).filter { folder.check("first", at: $0 * 60) == ["certificate_expires"] }
-        #expect(minutes == [1_081, 1_321, 1_411], "after 18, 22 and 23.5 hours")
+        XCTAssertEqual(minutes, [1_081, 1_321, 1_411], "after 18, 22 and 23.5 hours")
     }
 }

@@ -1,20 +1,21 @@
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdServer
 
 /// Other processes change the data directory of a running node.
-@Suite final class DiskDriverTests {
-    let path: String
+final class DiskDriverTests: XCTestCase {
+    var path = ""
 
-    init() throws {
+    override func setUpWithError() throws {
         path = "/tmp/leasehold-disk-\(CurrentProcess.id)-\(try SystemRandom.next())"
         try FileSystem.makeDirectory("\(path)/journal")
     }
 
-    deinit { try? FileSystem.removeTree(path) }
+    override func tearDown() { try? FileSystem.removeTree(path) }
 
     private var number: UInt64 = 0
 
@@ -36,64 +37,65 @@ import Testing
 
     private func driver() throws -> DiskDriver {
         var driver = try DiskDriver(try DirectoryLock(path))
-        #expect(perform(.create(FileID(1), name: "journal/spare.tmp"), on: &driver) == .success)
-        #expect(perform(.write(FileID(1), offset: 0, bytes: 0..<100), on: &driver) == .success)
-        #expect(perform(.sync(FileID(1)), on: &driver) == .success)
-        #expect(perform(.rename(FileID(1), from: "journal/spare.tmp", to: "journal/1.seg"), on: &driver) == .success)
-        #expect(perform(.syncDirectory("journal"), on: &driver) == .success)
-        #expect(perform(.verify(FileID(1)), on: &driver) == .success)
+        XCTAssertEqual(perform(.create(FileID(1), name: "journal/spare.tmp"), on: &driver), .success)
+        XCTAssertEqual(perform(.write(FileID(1), offset: 0, bytes: 0..<100), on: &driver), .success)
+        XCTAssertEqual(perform(.sync(FileID(1)), on: &driver), .success)
+        XCTAssertEqual(
+            perform(.rename(FileID(1), from: "journal/spare.tmp", to: "journal/1.seg"), on: &driver), .success)
+        XCTAssertEqual(perform(.syncDirectory("journal"), on: &driver), .success)
+        XCTAssertEqual(perform(.verify(FileID(1)), on: &driver), .success)
         return driver
     }
 
-    @Test func syncOfAReplacedSegmentFails() throws {
+    func testSyncOfAReplacedSegmentFails() throws {
         var driver = try driver()
         try FileSystem.writeAll([1], to: "\(path)/journal/copy")
         try FileSystem.rename("\(path)/journal/copy", to: "\(path)/journal/1.seg")
-        #expect(perform(.write(FileID(1), offset: 100, bytes: 0..<100), on: &driver) == .success)
-        #expect(perform(.sync(FileID(1)), on: &driver) == .replaced(.file))
-        #expect(perform(.verify(FileID(1)), on: &driver) == .replaced(.file))
+        XCTAssertEqual(perform(.write(FileID(1), offset: 100, bytes: 0..<100), on: &driver), .success)
+        XCTAssertEqual(perform(.sync(FileID(1)), on: &driver), .replaced(.file))
+        XCTAssertEqual(perform(.verify(FileID(1)), on: &driver), .replaced(.file))
     }
 
-    @Test func syncInADeletedDirectoryFails() throws {
+    func testSyncInADeletedDirectoryFails() throws {
         var driver = try driver()
         try FileSystem.removeTree(path)
-        #expect(perform(.sync(FileID(1)), on: &driver) == .replaced(.directory))
-        #expect(perform(.verify(nil), on: &driver) == .replaced(.directory))
-        #expect(try FileSystem.kind(of: path) == .missing)
+        XCTAssertEqual(perform(.sync(FileID(1)), on: &driver), .replaced(.directory))
+        XCTAssertEqual(perform(.verify(nil), on: &driver), .replaced(.directory))
+        XCTAssertEqual(try FileSystem.kind(of: path), .missing)
     }
 
     /// Two processes that create the same temporary file must neither write to the same file nor rename each other's.
-    @Test func filesOfOtherProcessesAreNotTruncatedOrRenamed() throws {
+    func testFilesOfOtherProcessesAreNotTruncatedOrRenamed() throws {
         var driver = try driver()
         let spare = "\(path)/journal/spare.tmp"
         let other = try File(spare, .create)
         try other.write(([1, 2, 3] as [UInt8]).span.bytes, at: 0)
-        #expect(perform(.create(FileID(2), name: "journal/spare.tmp"), on: &driver) == .success)
-        #expect(try other.size() == 3)
+        XCTAssertEqual(perform(.create(FileID(2), name: "journal/spare.tmp"), on: &driver), .success)
+        XCTAssertEqual(try other.size(), 3)
         try FileSystem.remove(spare)
         try FileSystem.writeAll([4], to: spare)
         let rename = DiskEffect.Operation.rename(FileID(2), from: "journal/spare.tmp", to: "journal/2.seg")
-        #expect(perform(rename, on: &driver) == .replaced(.file))
-        #expect(try FileSystem.readAll(spare) == [4])
+        XCTAssertEqual(perform(rename, on: &driver), .replaced(.file))
+        XCTAssertEqual(try FileSystem.readAll(spare), [4])
     }
 
-    @Test func segmentLockedByAnotherProcessIsNotWritten() throws {
+    func testSegmentLockedByAnotherProcessIsNotWritten() throws {
         let driver = try driver()
         // A copy of the directory with hard links to the same files.
         var directory = DataDirectory(try Directory(path))
-        #expect(try directory.segmentLockedElsewhere() == "journal/1.seg")
+        XCTAssertEqual(try directory.segmentLockedElsewhere(), "journal/1.seg")
         _ = consume driver
-        #expect(try directory.segmentLockedElsewhere() == nil)
+        XCTAssertNil(try directory.segmentLockedElsewhere())
     }
 
-    @Test func recoveryRenamesOnlyItsOwnFile() throws {
+    func testRecoveryRenamesOnlyItsOwnFile() throws {
         var directory = DataDirectory(path)
         try directory.create("journal/recovery.tmp")
         try directory.write("journal/recovery.tmp", at: 0, ([1] as [UInt8]).span.bytes)
         try directory.sync("journal/recovery.tmp")
         try FileSystem.remove("\(path)/journal/recovery.tmp")
         try FileSystem.writeAll([9], to: "\(path)/journal/recovery.tmp")
-        #expect(throws: DiskError(.notFound)) { try directory.rename("journal/recovery.tmp", to: "journal/1.seg") }
-        #expect(try FileSystem.list("\(path)/journal") == ["recovery.tmp"])
+        assertThrows(DiskError(.notFound)) { try directory.rename("journal/recovery.tmp", to: "journal/1.seg") }
+        XCTAssertEqual(try FileSystem.list("\(path)/journal"), ["recovery.tmp"])
     }
 }

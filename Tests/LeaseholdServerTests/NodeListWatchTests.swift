@@ -1,15 +1,15 @@
 import LeaseholdReplica
 import LeaseholdServer
-import Testing
+import XCTest
 
-struct NodeListWatchTests {
-    @Test func readingCountsOnceWhenItIsStable() throws {
+final class NodeListWatchTests: XCTestCase {
+    func testReadingCountsOnceWhenItIsStable() throws {
         func reading(_ names: [String]) throws -> NodeListWatch.Reading {
-            .list(try #require(NodeList(names.map { DeclaredNode(peerAddress: $0, clientAddress: $0) })))
+            .list(try XCTUnwrap(NodeList(names.map { DeclaredNode(peerAddress: $0, clientAddress: $0) })))
         }
         let (half, whole) = (try reading(["a"]), try reading(["a", "b", "c"]))
         var watch = NodeListWatch()
         let results = [half, whole, whole, whole, .invalid("x"), .invalid("x"), .invalid("x")].map { watch.record($0) }
-        #expect(results == [nil, nil, whole, nil, nil, .invalid("x"), nil])
+        XCTAssertEqual(results, [nil, nil, whole, nil, nil, .invalid("x"), nil])
     }
 }

@@ -1,16 +1,21 @@
 import LeaseholdServer
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
-struct SignalPolicyTests {
-    @Test func hangupStopsOnlyNodesWithATerminal() {
-        #expect(SignalPolicy(hasTerminal: true).response(to: .hangUp) == .stop)
-        #expect(SignalPolicy(hasTerminal: false).response(to: .hangUp) == .reload)
+final class SignalPolicyTests: XCTestCase {
+    func testHangupStopsOnlyNodesWithATerminal() {
+        XCTAssertEqual(SignalPolicy(hasTerminal: true).response(to: .hangUp), .stop)
+        XCTAssertEqual(SignalPolicy(hasTerminal: false).response(to: .hangUp), .reload)
     }
 
-    @Test(arguments: [true, false]) func onlyTerminateAndInterruptAlwaysStop(hasTerminal: Bool) {
-        let policy = SignalPolicy(hasTerminal: hasTerminal)
-        #expect(policy.response(to: .terminate) == .stop && policy.response(to: .interrupt) == .stop)
-        #expect(policy.response(to: .user1) != .stop && policy.response(to: .user2) != .stop)
+    func testOnlyTerminateAndInterruptAlwaysStop() {
+        forEachCase([true, false]) { hasTerminal in
+            let policy = SignalPolicy(hasTerminal: hasTerminal)
+            XCTAssertEqual(policy.response(to: .terminate), .stop)
+            XCTAssertEqual(policy.response(to: .interrupt), .stop)
+            XCTAssertNotEqual(policy.response(to: .user1), .stop)
+            XCTAssertNotEqual(policy.response(to: .user2), .stop)
+        }
     }
 }

@@ -1,8 +1,8 @@
 import LeaseholdBase
 import LeaseholdSystem
-import Testing
+import XCTest
 
-struct ByteQueueTests {
+final class ByteQueueTests: XCTestCase {
     static func bytes(of queue: borrowing ByteQueue) -> [UInt8] {
         var copy: [UInt8] = []
         copy.append(bytes: queue.readableBytes)
@@ -12,7 +12,7 @@ struct ByteQueueTests {
     @discardableResult
     static func append(_ bytes: [UInt8], to queue: inout ByteQueue) -> Bool { queue.append(bytes.span.bytes) }
 
-    @Test func bytesKeepTheirOrder() {
+    func testBytesKeepTheirOrder() {
         var queue = ByteQueue(limit: 1 << 20)
         var random = RandomSource(seed: 7)
         var model: [UInt8] = []
@@ -23,25 +23,25 @@ struct ByteQueueTests {
             queue.consume(taken)
             model.removeFirst(taken)
             guard Self.bytes(of: queue) == model else {
-                Issue.record("the queue and its model differ")
+                XCTFail("the queue and its model differ")
                 return
             }
         }
-        #expect(queue.count == model.count)
+        XCTAssertEqual(queue.count, model.count)
     }
 
-    @Test func bytesBeyondTheLimitAreRejectedCompletely() {
+    func testBytesBeyondTheLimitAreRejectedCompletely() {
         var queue = ByteQueue(limit: 10)
-        #expect(Self.append([1, 2, 3, 4, 5, 6, 7, 8], to: &queue))
-        #expect(!Self.append([9, 10, 11], to: &queue))
-        #expect(Self.bytes(of: queue) == [1, 2, 3, 4, 5, 6, 7, 8])
-        #expect(Self.append([9, 10], to: &queue))
-        #expect(queue.writableCount == 0)
+        XCTAssertTrue(Self.append([1, 2, 3, 4, 5, 6, 7, 8], to: &queue))
+        XCTAssertFalse(Self.append([9, 10, 11], to: &queue))
+        XCTAssertEqual(Self.bytes(of: queue), [1, 2, 3, 4, 5, 6, 7, 8])
+        XCTAssertTrue(Self.append([9, 10], to: &queue))
+        XCTAssertEqual(queue.writableCount, 0)
         queue.consume(3)
-        #expect(queue.writableCount == 3)
+        XCTAssertEqual(queue.writableCount, 3)
     }
 
-    @Test func memoryIsConstantUnderConstantLoad() {
+    func testMemoryIsConstantUnderConstantLoad() {
         var queue = ByteQueue(limit: 1 << 20)
         let frame = [UInt8](repeating: 1, count: 700)
         func load() {
@@ -54,18 +54,18 @@ struct ByteQueueTests {
         load()
         let warm = queue.allocatedBytes
         load()
-        #expect(queue.allocatedBytes == warm)
-        #expect(warm <= 16_384)
+        XCTAssertEqual(queue.allocatedBytes, warm)
+        XCTAssertLessThanOrEqual(warm, 16_384)
     }
 
-    @Test func emptiedQueueFreesExcessMemory() {
+    func testEmptiedQueueFreesExcessMemory() {
         var queue = ByteQueue(limit: 1 << 20)
-        #expect(queue.allocatedBytes == 0)
+        XCTAssertEqual(queue.allocatedBytes, 0)
         Self.append([UInt8](repeating: 1, count: 100_000), to: &queue)
         queue.removeAll(keeping: 1 << 20)
-        #expect(queue.allocatedBytes >= 100_000)
+        XCTAssertGreaterThanOrEqual(queue.allocatedBytes, 100_000)
         queue.removeAll(keeping: 1 << 10)
-        #expect(queue.allocatedBytes == 0)
-        #expect(Self.append([1], to: &queue))
+        XCTAssertEqual(queue.allocatedBytes, 0)
+        XCTAssertTrue(Self.append([1], to: &queue))
     }
 }

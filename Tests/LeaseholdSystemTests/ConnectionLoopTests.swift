@@ -1,11 +1,12 @@
 import Foundation
 import LeaseholdBase
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
-struct ConnectionLoopTests {
+final class ConnectionLoopTests: XCTestCase {
     #if os(Linux)
-    @Test func idleConnectionsUseKeepAlive() throws {
+    func testIdleConnectionsUseKeepAlive() throws {
         let loopback = try LoopbackConnections()
         _ = try loopback.open()
         guard case .internet(_, let port) = loopback.endpoint else { return }
@@ -20,254 +21,276 @@ struct ConnectionLoopTests {
         }
         // Another process may have a connection with the same port at its end, but at least two of these are ours.
         // Timer 02 is the keep-alive timer.
-        #expect(ends.filter { $0[5].hasPrefix("02:") }.count >= 2)
+        XCTAssertGreaterThanOrEqual(ends.filter { $0[5].hasPrefix("02:") }.count, 2)
     }
     #endif
 
-    @Test(arguments: ["127.0.0.1:0", "[::1]:0", "localhost:0", "unix:"], Transport.allCases)
-    func dataIsTransferredInBothDirections(address: String, transport: Transport) throws {
-        let directory = try TemporaryDirectory()
-        let text = address == "unix:" ? "unix:\(directory.path)/socket" : address
-        let loopback = try LoopbackConnections(over: transport, at: try #require(Endpoint(text)))
-        let (near, far) = try loopback.open()
-        _ = loopback.send([1, 2], to: near)
-        _ = loopback.send([3], to: near)
-        #expect(try loopback.receive(3, at: far) == [1, 2, 3])
-        _ = loopback.send([4, 5], to: far)
-        #expect(try loopback.receive(2, at: near) == [4, 5])
-        #expect(loopback.count == 2)
-    }
-
-    @Test(arguments: ["127.0.0.1", "[::1]"]) func wildcardAcceptsBothFamiliesUnderTheirOwnAddresses(host: String) throws
-    {
-        let loopback = try LoopbackConnections(at: .internet(host: "::", port: 0))
-        let (_, far) = try loopback.open(to: Endpoint("\(host):\(loopback.endpoint.port)"))
-        let address = loopback.loop.remoteAddress(of: far)
-        #expect(address.hasPrefix(host))
-    }
-
-    @Test(arguments: Transport.allCases) func unconsumedInputIsKept(over transport: Transport) throws {
-        let loopback = try LoopbackConnections(over: transport)
-        let (near, far) = try loopback.open()
-        _ = loopback.send([1, 2, 3], to: near)
-        #expect(try loopback.receivesData(at: far))
-        loopback.loop.consume(1, of: far)
-        _ = loopback.send([4], to: near)
-        #expect(try loopback.receivesData(at: far))
-        #expect(try loopback.receive(3, at: far) == [2, 3, 4])
-    }
-
-    @Test(arguments: Transport.allCases) func largeTransfersAreComplete(over transport: Transport) throws {
-        var limits = ConnectionLimits(maxOutputBytes: 8 << 20)
-        limits.maxInputBytes = 1 << 20
-        let loopback = try LoopbackConnections(over: transport, limits: limits)
-        let (near, far) = try loopback.open()
-        // Doubling is fast in an unoptimised build. The odd period reveals pieces in the wrong place.
-        var sent = (0..<46_877).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
-        while sent.count < 6_000_000 { sent += sent }
-        _ = loopback.send(sent, to: far)
-        #expect(try loopback.receive(sent.count, at: near) == sent)
-        // The near end has the limits of a client, so the data must be sent in parts.
-        var echoed: [UInt8] = []
-        for start in stride(from: 0, to: sent.count, by: 500_000) {
-            let piece = Array(sent[start..<min(start + 500_000, sent.count)])
-            _ = loopback.send(piece, to: near)
-            echoed += try loopback.receive(piece.count, at: far)
+    func testDataIsTransferredInBothDirections() {
+        forEachCase(["127.0.0.1:0", "[::1]:0", "localhost:0", "unix:"], Transport.allCases) { address, transport in
+            let directory = try TemporaryDirectory()
+            let text = address == "unix:" ? "unix:\(directory.path)/socket" : address
+            let loopback = try LoopbackConnections(over: transport, at: try XCTUnwrap(Endpoint(text)))
+            let (near, far) = try loopback.open()
+            _ = loopback.send([1, 2], to: near)
+            _ = loopback.send([3], to: near)
+            XCTAssertEqual(try loopback.receive(3, at: far), [1, 2, 3])
+            _ = loopback.send([4, 5], to: far)
+            XCTAssertEqual(try loopback.receive(2, at: near), [4, 5])
+            XCTAssertEqual(loopback.count, 2)
         }
-        #expect(echoed == sent)
     }
 
-    @Test(arguments: Transport.allCases) func closeSendsQueuedOutputFirst(over transport: Transport) throws {
-        let loopback = try LoopbackConnections(over: transport)
-        let (near, far) = try loopback.open()
-        // With unread data, closing at once would reset the connection and lose the response.
-        _ = loopback.send([9, 9, 9], to: near)
-        loopback.loop.flush()
-        _ = loopback.send([1, 2, 3], to: far)
-        loopback.loop.close(far)
-        #expect(!loopback.send([4], to: far))
-        #expect(try loopback.receive(3, at: near) == [1, 2, 3])
-        #expect(try loopback.closeReason(of: near) == .closedByPeer)
-        // The far end is freed after the near one has closed. The loop does not report connections that it closes
-        // itself.
-        try loopback.loop.wait(until: SystemClocks.monotonic + .seconds(20), into: &loopback.events)
-        #expect(loopback.events.isEmpty)
-        #expect(loopback.count == 0)
+    func testWildcardAcceptsBothFamiliesUnderTheirOwnAddresses() {
+        forEachCase(["127.0.0.1", "[::1]"]) { host in
+            let loopback = try LoopbackConnections(at: .internet(host: "::", port: 0))
+            let (_, far) = try loopback.open(to: Endpoint("\(host):\(loopback.endpoint.port)"))
+            let address = loopback.loop.remoteAddress(of: far)
+            assertHasPrefix(address, host)
+        }
     }
 
-    @Test(arguments: Transport.allCases) func staleConnectionIDsAreIgnored(over transport: Transport) throws {
-        let loopback = try LoopbackConnections(over: transport)
-        let (near, far) = try loopback.open()
-        loopback.loop.abort(near)
-        let (again, _) = try loopback.open()
-        #expect(again != near)
-        #expect(!loopback.send([1], to: near))
-        loopback.loop.close(near)
-        loopback.loop.consume(5, of: near)
-        #expect(loopback.input(of: near).count == 0)
-        #expect(loopback.send([1], to: again))
-        #expect(far != near)
-        let garbage = ConnectionID(.max)
-        #expect(!loopback.send([1], to: garbage))
+    func testUnconsumedInputIsKept() {
+        forEachCase(Transport.allCases) { transport in
+            let loopback = try LoopbackConnections(over: transport)
+            let (near, far) = try loopback.open()
+            _ = loopback.send([1, 2, 3], to: near)
+            XCTAssertTrue(try loopback.receivesData(at: far))
+            loopback.loop.consume(1, of: far)
+            _ = loopback.send([4], to: near)
+            XCTAssertTrue(try loopback.receivesData(at: far))
+            XCTAssertEqual(try loopback.receive(3, at: far), [2, 3, 4])
+        }
     }
 
-    @Test(arguments: Transport.allCases) func peerThatDoesNotReadIsDisconnected(over transport: Transport) throws {
-        var limits = ConnectionLimits()
-        limits.maxOutputBytes = 64 << 10
-        let loopback = try LoopbackConnections(over: transport, limits: limits)
-        let (_, far) = try loopback.open()
-        var sent = 0
-        while loopback.send([UInt8](repeating: 7, count: 32 << 10), to: far), sent < 64 << 20 {
-            sent += 32 << 10
+    func testLargeTransfersAreComplete() {
+        forEachCase(Transport.allCases) { transport in
+            var limits = ConnectionLimits(maxOutputBytes: 8 << 20)
+            limits.maxInputBytes = 1 << 20
+            let loopback = try LoopbackConnections(over: transport, limits: limits)
+            let (near, far) = try loopback.open()
+            // Doubling is fast in an unoptimised build. The odd period reveals pieces in the wrong place.
+            var sent = (0..<46_877).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
+            while sent.count < 6_000_000 { sent += sent }
+            _ = loopback.send(sent, to: far)
+            XCTAssertEqual(try loopback.receive(sent.count, at: near), sent)
+            // The near end has the limits of a client, so the data must be sent in parts.
+            var echoed: [UInt8] = []
+            for start in stride(from: 0, to: sent.count, by: 500_000) {
+                let piece = Array(sent[start..<min(start + 500_000, sent.count)])
+                _ = loopback.send(piece, to: near)
+                echoed += try loopback.receive(piece.count, at: far)
+            }
+            XCTAssertEqual(echoed, sent)
+        }
+    }
+
+    func testCloseSendsQueuedOutputFirst() {
+        forEachCase(Transport.allCases) { transport in
+            let loopback = try LoopbackConnections(over: transport)
+            let (near, far) = try loopback.open()
+            // With unread data, closing at once would reset the connection and lose the response.
+            _ = loopback.send([9, 9, 9], to: near)
             loopback.loop.flush()
+            _ = loopback.send([1, 2, 3], to: far)
+            loopback.loop.close(far)
+            XCTAssertFalse(loopback.send([4], to: far))
+            XCTAssertEqual(try loopback.receive(3, at: near), [1, 2, 3])
+            XCTAssertEqual(try loopback.closeReason(of: near), .closedByPeer)
+            // The far end is freed after the near one has closed. The loop does not report connections that it closes
+            // itself.
+            try loopback.loop.wait(until: SystemClocks.monotonic + .seconds(20), into: &loopback.events)
+            assertEmpty(loopback.events)
+            XCTAssertEqual(loopback.count, 0)
         }
-        #expect(sent < 64 << 20)
-        #expect(try loopback.closeReason(of: far) == .outputLimitExceeded)
+    }
+
+    func testStaleConnectionIDsAreIgnored() {
+        forEachCase(Transport.allCases) { transport in
+            let loopback = try LoopbackConnections(over: transport)
+            let (near, far) = try loopback.open()
+            loopback.loop.abort(near)
+            let (again, _) = try loopback.open()
+            XCTAssertNotEqual(again, near)
+            XCTAssertFalse(loopback.send([1], to: near))
+            loopback.loop.close(near)
+            loopback.loop.consume(5, of: near)
+            XCTAssertEqual(loopback.input(of: near).count, 0)
+            XCTAssertTrue(loopback.send([1], to: again))
+            XCTAssertNotEqual(far, near)
+            let garbage = ConnectionID(.max)
+            XCTAssertFalse(loopback.send([1], to: garbage))
+        }
+    }
+
+    func testPeerThatDoesNotReadIsDisconnected() {
+        forEachCase(Transport.allCases) { transport in
+            var limits = ConnectionLimits()
+            limits.maxOutputBytes = 64 << 10
+            let loopback = try LoopbackConnections(over: transport, limits: limits)
+            let (_, far) = try loopback.open()
+            var sent = 0
+            while loopback.send([UInt8](repeating: 7, count: 32 << 10), to: far), sent < 64 << 20 {
+                sent += 32 << 10
+                loopback.loop.flush()
+            }
+            XCTAssertLessThan(sent, 64 << 20)
+            XCTAssertEqual(try loopback.closeReason(of: far), .outputLimitExceeded)
+        }
     }
 
     /// Nothing is flushed in between. The limit only applies to data that the kernel does not accept.
-    @Test(arguments: Transport.allCases) func turnMayProduceMoreThanTheOutputLimit(over transport: Transport) throws {
-        var limits = ConnectionLimits()
-        limits.maxOutputBytes = 64 << 10
-        let loopback = try LoopbackConnections(over: transport, limits: limits)
-        let (near, far) = try loopback.open()
-        let pieces = (1...4 as ClosedRange<UInt8>).map { [UInt8](repeating: $0, count: 32 << 10) }
-        for piece in pieces { #expect(loopback.send(piece, to: far)) }
-        #expect(try loopback.receive(128 << 10, at: near) == Array(pieces.joined()))
+    func testTurnMayProduceMoreThanTheOutputLimit() {
+        forEachCase(Transport.allCases) { transport in
+            var limits = ConnectionLimits()
+            limits.maxOutputBytes = 64 << 10
+            let loopback = try LoopbackConnections(over: transport, limits: limits)
+            let (near, far) = try loopback.open()
+            let pieces = (1...4 as ClosedRange<UInt8>).map { [UInt8](repeating: $0, count: 32 << 10) }
+            for piece in pieces { XCTAssertTrue(loopback.send(piece, to: far)) }
+            XCTAssertEqual(try loopback.receive(128 << 10, at: near), Array(pieces.joined()))
+        }
     }
 
-    @Test(arguments: Transport.allCases) func readingPausesWhileOutputIsQueued(over transport: Transport) throws {
-        var limits = ConnectionLimits(maxOutputBytes: 64 << 20)
-        limits.outputHighWatermark = 1 << 20
-        limits.outputLowWatermark = 1 << 10
-        let loopback = try LoopbackConnections(over: transport, limits: limits)
-        let (near, far) = try loopback.open()
-        // Much more than the buffers of the kernel, so that most of it stays queued.
-        let bytes = [UInt8](repeating: 7, count: 32 << 20)
-        _ = loopback.send(bytes, to: far)
-        loopback.loop.flush()
-        #expect(loopback.queued(for: far) > limits.outputHighWatermark)
-        _ = loopback.send([1, 2, 3], to: near)
-        try loopback.turn()
-        try loopback.turn()
-        #expect(loopback.input(of: far).count == 0 && loopback.isReadingPaused == [far: true])
-        // The input of the near end is limited too, so it is consumed repeatedly.
-        #expect(try loopback.receive(bytes.count, at: near).count == bytes.count)
-        #expect(try loopback.receive(3, at: far) == [1, 2, 3])
-        #expect(loopback.isReadingPaused == [far: false])
+    func testReadingPausesWhileOutputIsQueued() {
+        forEachCase(Transport.allCases) { transport in
+            var limits = ConnectionLimits(maxOutputBytes: 64 << 20)
+            limits.outputHighWatermark = 1 << 20
+            limits.outputLowWatermark = 1 << 10
+            let loopback = try LoopbackConnections(over: transport, limits: limits)
+            let (near, far) = try loopback.open()
+            // Much more than the buffers of the kernel, so that most of it stays queued.
+            let bytes = [UInt8](repeating: 7, count: 32 << 20)
+            _ = loopback.send(bytes, to: far)
+            loopback.loop.flush()
+            XCTAssertGreaterThan(loopback.queued(for: far), limits.outputHighWatermark)
+            _ = loopback.send([1, 2, 3], to: near)
+            try loopback.turn()
+            try loopback.turn()
+            XCTAssertEqual(loopback.input(of: far).count, 0)
+            XCTAssertEqual(loopback.isReadingPaused, [far: true])
+            // The input of the near end is limited too, so it is consumed repeatedly.
+            XCTAssertEqual(try loopback.receive(bytes.count, at: near).count, bytes.count)
+            XCTAssertEqual(try loopback.receive(3, at: far), [1, 2, 3])
+            XCTAssertEqual(loopback.isReadingPaused, [far: false])
+        }
     }
 
-    @Test func watermarksRiseWithTheOutputLimit() throws {
+    func testWatermarksRiseWithTheOutputLimit() throws {
         let loopback = try LoopbackConnections(over: Transport.allCases[0], limits: ConnectionLimits())
         let (near, far) = try loopback.open()
         loopback.loop.raiseOutputLimit(of: far, to: 1 << 30)
         _ = loopback.send([UInt8](repeating: 7, count: 32 << 20), to: far)
         loopback.loop.flush()
         _ = loopback.send([1, 2, 3], to: near)
-        #expect(try loopback.receive(3, at: far) == [1, 2, 3] && loopback.isReadingPaused.isEmpty)
-        #expect(loopback.queued(for: far) > ConnectionLimits().outputHighWatermark)
+        XCTAssertEqual(try loopback.receive(3, at: far), [1, 2, 3])
+        assertEmpty(loopback.isReadingPaused)
+        XCTAssertGreaterThan(loopback.queued(for: far), ConnectionLimits().outputHighWatermark)
     }
 
-    @Test(arguments: Transport.allCases) func fullInputPausesReadingUntilConsumed(over transport: Transport) throws {
-        var limits = ConnectionLimits()
-        limits.maxInputBytes = 1_000
-        let loopback = try LoopbackConnections(over: transport, limits: limits)
-        let (near, far) = try loopback.open()
-        let sent = (0..<5_000).map { UInt8(truncatingIfNeeded: $0) }
-        _ = loopback.send(sent, to: near)
-        #expect(try loopback.receivesData(at: far))
-        for _ in 0..<3 { try loopback.turn() }
-        #expect(loopback.input(of: far).count == 1_000)
-        #expect(try loopback.receive(5_000, at: far) == sent)
+    func testFullInputPausesReadingUntilConsumed() {
+        forEachCase(Transport.allCases) { transport in
+            var limits = ConnectionLimits()
+            limits.maxInputBytes = 1_000
+            let loopback = try LoopbackConnections(over: transport, limits: limits)
+            let (near, far) = try loopback.open()
+            let sent = (0..<5_000).map { UInt8(truncatingIfNeeded: $0) }
+            _ = loopback.send(sent, to: near)
+            XCTAssertTrue(try loopback.receivesData(at: far))
+            for _ in 0..<3 { try loopback.turn() }
+            XCTAssertEqual(loopback.input(of: far).count, 1_000)
+            XCTAssertEqual(try loopback.receive(5_000, at: far), sent)
+        }
     }
 
-    @Test func connectionsBeyondTheLimitAreRejected() throws {
+    func testConnectionsBeyondTheLimitAreRejected() throws {
         let loopback = try LoopbackConnections(maxAccepted: 1)
         let (near, _) = try loopback.open()
-        let extra = try #require(loopback.dial(loopback.endpoint))
-        #expect(try loopback.closeReason(of: extra) != nil)
-        #expect(loopback.loop.rejectedConnections == 1)
+        let extra = try XCTUnwrap(loopback.dial(loopback.endpoint))
+        XCTAssertNotNil(try loopback.closeReason(of: extra))
+        XCTAssertEqual(loopback.loop.rejectedConnections, 1)
         loopback.loop.abort(near)
         _ = try loopback.next { if case .closed = $0 { true } else { nil } }
         let (again, far) = try loopback.open()
         _ = loopback.send([1], to: again)
-        #expect(try loopback.receive(1, at: far) == [1])
+        XCTAssertEqual(try loopback.receive(1, at: far), [1])
     }
 
     /// Owners identify connections by slot. They would mistake the end of the old connection for that of the new one.
     /// Otherwise strangers that a port has refused could keep others out.
-    @Test func closedConnectionMakesRoomForANewOne() throws {
+    func testClosedConnectionMakesRoomForANewOne() throws {
         let loopback = try LoopbackConnections(maxAccepted: 1)
         let (_, refused) = try loopback.open()
         loopback.loop.close(refused)
         _ = try loopback.open()
-        #expect(loopback.loop.rejectedConnections == 0)
+        XCTAssertEqual(loopback.loop.rejectedConnections, 0)
     }
 
-    @Test func slotsAreReusedOnlyAfterTheirEndWasReported() throws {
+    func testSlotsAreReusedOnlyAfterTheirEndWasReported() throws {
         let loopback = try LoopbackConnections()
         let unreachable = Endpoint.unixSocket(path: "/nowhere/socket")
-        let first = try #require(loopback.dial(unreachable))
-        let second = try #require(loopback.dial(unreachable))
-        #expect(first.slot != second.slot)
-        #expect(loopback.count == 0)
+        let first = try XCTUnwrap(loopback.dial(unreachable))
+        let second = try XCTUnwrap(loopback.dial(unreachable))
+        XCTAssertNotEqual(first.slot, second.slot)
+        XCTAssertEqual(loopback.count, 0)
         try loopback.turn()
-        #expect(try #require(loopback.dial(unreachable)).slot == 2)
+        XCTAssertEqual(try XCTUnwrap(loopback.dial(unreachable)).slot, 2)
         try loopback.turn()
-        #expect(try #require(loopback.dial(unreachable)).slot < 2)
+        XCTAssertLessThan(try XCTUnwrap(loopback.dial(unreachable)).slot, 2)
     }
 
-    @Test(arguments: Transport.allCases) func connectionAttemptsShareALookup(over transport: Transport) throws {
-        let loopback = try LoopbackConnections(over: transport, at: .internet(host: "localhost", port: 0))
-        let name = Endpoint.internet(host: "localhost", port: loopback.endpoint.port)
-        var waiting = Set([try #require(loopback.dial(name)), try #require(loopback.dial(name))])
-        let isDone = try loopback.next { event -> Bool? in
-            if case .connected(let id) = event { waiting.remove(id) }
-            return waiting.isEmpty ? true : nil
+    func testConnectionAttemptsShareALookup() {
+        forEachCase(Transport.allCases) { transport in
+            let loopback = try LoopbackConnections(over: transport, at: .internet(host: "localhost", port: 0))
+            let name = Endpoint.internet(host: "localhost", port: loopback.endpoint.port)
+            var waiting = Set([try XCTUnwrap(loopback.dial(name)), try XCTUnwrap(loopback.dial(name))])
+            let isDone = try loopback.next { event -> Bool? in
+                if case .connected(let id) = event { waiting.remove(id) }
+                return waiting.isEmpty ? true : nil
+            }
+            XCTAssertEqual(isDone, true)
         }
-        #expect(isDone == true)
     }
 
-    @Test func fullLoopOpensNoConnections() throws {
+    func testFullLoopOpensNoConnections() throws {
         let loopback = try LoopbackConnections(maxConnections: 2)
         _ = try loopback.open()
-        #expect(loopback.dial(loopback.endpoint) == nil)
+        XCTAssertNil(loopback.dial(loopback.endpoint))
     }
 
-    @Test func refusedConnectionIsReported() throws {
+    func testRefusedConnectionIsReported() throws {
         let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
         let endpoint = listener.endpoint
         _ = consume listener
         let loopback = try LoopbackConnections()
-        let id = try #require(loopback.dial(endpoint))
-        #expect(try loopback.failure(of: id) == .failed(SystemError(call: .connect, code: .connectionRefused)))
-        #expect(loopback.count == 0)
+        let id = try XCTUnwrap(loopback.dial(endpoint))
+        XCTAssertEqual(try loopback.failure(of: id), .failed(SystemError(call: .connect, code: .connectionRefused)))
+        XCTAssertEqual(loopback.count, 0)
     }
 
-    @Test func unresolvableNameIsReported() throws {
+    func testUnresolvableNameIsReported() throws {
         let loopback = try LoopbackConnections()
-        let id = try #require(loopback.dial(.internet(host: "no..name", port: 1)))
-        #expect(try loopback.failure(of: id) == .unresolvable)
-        #expect(loopback.loop.lastResolutionError?.endpoint == .internet(host: "no..name", port: 1))
+        let id = try XCTUnwrap(loopback.dial(.internet(host: "no..name", port: 1)))
+        XCTAssertEqual(try loopback.failure(of: id), .unresolvable)
+        XCTAssertEqual(loopback.loop.lastResolutionError?.endpoint, .internet(host: "no..name", port: 1))
     }
 
-    @Test func connectionAttemptTimesOut() throws {
+    func testConnectionAttemptTimesOut() throws {
         let loopback = try LoopbackConnections()
         loopback.loop.dialTimeout = .zero
-        let id = try #require(loopback.dial(.internet(host: "localhost", port: 1)))
-        #expect(try loopback.failure(of: id) == .timedOut)
+        let id = try XCTUnwrap(loopback.dial(.internet(host: "localhost", port: 1)))
+        XCTAssertEqual(try loopback.failure(of: id), .timedOut)
     }
 
-    @Test func portInUseIsReported() throws {
+    func testPortInUseIsReported() throws {
         let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
-        let error = #expect(throws: ListenError.self) { _ = try Listener(at: listener.endpoint) }
-        #expect(error == .addressInUse(listener.endpoint))
+        let error = assertThrows(ListenError.self) { _ = try Listener(at: listener.endpoint) }
+        XCTAssertEqual(error, .addressInUse(listener.endpoint))
         let directory = try TemporaryDirectory()
         let local = Endpoint.unixSocket(path: "\(directory.path)/socket")
         do {
             let first = try Listener(at: local)
-            let error = #expect(throws: ListenError.self) { _ = try Listener(at: local) }
-            #expect(error == .addressInUse(local))
+            let error = assertThrows(ListenError.self) { _ = try Listener(at: local) }
+            XCTAssertEqual(error, .addressInUse(local))
             _ = consume first
         }
         // The path of the socket is left over from a process that has ended.
@@ -276,26 +299,28 @@ struct ConnectionLoopTests {
         _ = consume listener
     }
 
-    @Test func wakeUpFromAnotherThreadEndsTheWait() throws {
+    func testWakeUpFromAnotherThreadEndsTheWait() throws {
         let loopback = try LoopbackConnections()
         let wakeUp = try WakeUp()
         try loopback.loop.watch(wakeUp, tag: 3)
         let thread = try SystemThread(name: "waker") { wakeUp.signal() }
         let tag: Int? = try loopback.next { if case .ready(let tag) = $0 { tag } else { nil } }
-        #expect(tag == 3)
+        XCTAssertEqual(tag, 3)
         wakeUp.clear()
         try loopback.turn()
-        #expect(loopback.events.isEmpty)
+        assertEmpty(loopback.events)
         thread.join()
     }
 
-    @Test(arguments: Transport.allCases) func stoppedListenerAcceptsNoConnections(over transport: Transport) throws {
-        let loopback = try LoopbackConnections(over: transport)
-        let (near, far) = try loopback.open()
-        loopback.loop.stopListening()
-        let id = try #require(loopback.dial(loopback.endpoint))
-        #expect(try loopback.failure(of: id) == .failed(SystemError(call: .connect, code: .connectionRefused)))
-        _ = loopback.send([1], to: near)
-        #expect(try loopback.receive(1, at: far) == [1])
+    func testStoppedListenerAcceptsNoConnections() {
+        forEachCase(Transport.allCases) { transport in
+            let loopback = try LoopbackConnections(over: transport)
+            let (near, far) = try loopback.open()
+            loopback.loop.stopListening()
+            let id = try XCTUnwrap(loopback.dial(loopback.endpoint))
+            XCTAssertEqual(try loopback.failure(of: id), .failed(SystemError(call: .connect, code: .connectionRefused)))
+            _ = loopback.send([1], to: near)
+            XCTAssertEqual(try loopback.receive(1, at: far), [1])
+        }
     }
 }

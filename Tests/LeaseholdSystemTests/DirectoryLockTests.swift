@@ -1,56 +1,61 @@
 import LeaseholdBase
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
-struct DirectoryLockTests {
-    let directory: TemporaryDirectory
-    let lockFile: String
+final class DirectoryLockTests: XCTestCase {
+    var directory: TemporaryDirectory!
+    var lockFile: String!
 
-    init() throws {
+    override func setUpWithError() throws {
         directory = try TemporaryDirectory()
         lockFile = "\(directory.path)/lock"
     }
 
-    private func expect(_ state: DirectoryLock.State, _ expected: DirectoryLock.State) { #expect(state == expected) }
+    override func tearDown() { directory = nil }
 
-    @Test func deletedLockFileDoesNotUnlockTheDirectory() throws {
+    private func expect(_ state: DirectoryLock.State, _ expected: DirectoryLock.State) {
+        XCTAssertEqual(state, expected)
+    }
+
+    func testDeletedLockFileDoesNotUnlockTheDirectory() throws {
         let lock = try DirectoryLock(directory.path)
         let isDirectoryLocked = lock.isDirectoryLocked
-        #expect(isDirectoryLocked)
+        XCTAssertTrue(isDirectoryLocked)
         try FileSystem.remove(lockFile)
-        let error = #expect(throws: DirectoryLockError.self) { _ = try DirectoryLock(directory.path) }
-        #expect(error == .alreadyLocked(directory: directory.path))
-        #expect(try FileSystem.list(directory.path) == [], "the refused process left a file")
+        let error = assertThrows(DirectoryLockError.self) { _ = try DirectoryLock(directory.path) }
+        XCTAssertEqual(error, .alreadyLocked(directory: directory.path))
+        XCTAssertEqual(try FileSystem.list(directory.path), [], "the refused process left a file")
         _ = consume lock
     }
 
     /// On some network file systems, a process on another machine locks only the file.
-    @Test func lockOfTheFileAloneIsRespected() throws {
+    func testLockOfTheFileAloneIsRespected() throws {
         do {
             let old = try File(lockFile, .openOrCreate)
             try old.lock()
-            let error = #expect(throws: DirectoryLockError.self) { _ = try DirectoryLock(directory.path) }
-            #expect(error == .alreadyLocked(directory: directory.path))
+            let error = assertThrows(DirectoryLockError.self) { _ = try DirectoryLock(directory.path) }
+            XCTAssertEqual(error, .alreadyLocked(directory: directory.path))
             _ = consume old
         }
         let lock = try DirectoryLock(directory.path)
         let old = try File(lockFile, .openOrCreate)
-        let error = #expect(throws: SystemError.self) { try old.lock() }
-        #expect(error?.code == .wouldBlock)
+        let error = assertThrows(SystemError.self) { try old.lock() }
+        XCTAssertEqual(error?.code, .wouldBlock)
         _ = consume lock
     }
 
-    @Test func deletedLockFileIsCreatedAndLockedAgain() throws {
+    func testDeletedLockFileIsCreatedAndLockedAgain() throws {
         var lock = try DirectoryLock(directory.path)
         expect(lock.check(), .held)
         try FileSystem.remove(lockFile)
         expect(lock.check(), .restored)
         expect(lock.check(), .held)
         let old = try File(lockFile, .openOrCreate)
-        #expect(throws: SystemError.self) { try old.lock() }
+        assertThrows(SystemError.self) { try old.lock() }
     }
 
-    @Test func replacedLockFileIsDetected() throws {
+    func testReplacedLockFileIsDetected() throws {
         var lock = try DirectoryLock(directory.path)
         try FileSystem.remove(lockFile)
         let other = try File(lockFile, .openOrCreate)
@@ -59,17 +64,19 @@ struct DirectoryLockTests {
         _ = consume other
     }
 
-    @Test(arguments: [true, false]) func movedDirectoryIsDetected(isReplaced: Bool) throws {
-        let path = "\(directory.path)/data"
-        try FileSystem.makeDirectory(path)
-        var lock = try DirectoryLock(path)
-        try FileSystem.rename(path, to: path + "-moved")
-        if isReplaced { try FileSystem.makeDirectory(path) }
-        expect(lock.check(), .directoryReplaced)
-        #expect(try FileSystem.kind(of: "\(path)/lock") == .missing, "the other directory was changed")
+    func testMovedDirectoryIsDetected() {
+        forEachCase([true, false]) { isReplaced in
+            let path = "\(directory.path)/data"
+            try FileSystem.makeDirectory(path)
+            var lock = try DirectoryLock(path)
+            try FileSystem.rename(path, to: path + "-moved")
+            if isReplaced { try FileSystem.makeDirectory(path) }
+            expect(lock.check(), .directoryReplaced)
+            XCTAssertEqual(try FileSystem.kind(of: "\(path)/lock"), .missing, "the other directory was changed")
+        }
     }
 
-    @Test func callsUseTheOpenDirectoryAfterAMove() throws {
+    func testCallsUseTheOpenDirectoryAfterAMove() throws {
         let path = "\(directory.path)/data"
         try FileSystem.makeDirectory(path)
         let open = try Directory(path)
@@ -80,9 +87,12 @@ struct DirectoryLockTests {
         _ = try File("inner/a", in: open, .create)
         try open.rename("inner/a", to: "inner/b")
         try open.synchronize("inner")
-        #expect(try open.list("inner") == ["b"] && open.list("") == ["inner"])
-        #expect(try FileSystem.list(path) == [] && FileSystem.list(path + "-moved/inner") == ["b"])
+        XCTAssertEqual(try open.list("inner"), ["b"])
+        XCTAssertEqual(try open.list(""), ["inner"])
+        XCTAssertEqual(try FileSystem.list(path), [])
+        XCTAssertEqual(try FileSystem.list(path + "-moved/inner"), ["b"])
         try open.remove("inner/b")
-        #expect(try open.list("inner") == [] && !open.isStillAtPath)
+        XCTAssertEqual(try open.list("inner"), [])
+        XCTAssertFalse(open.isStillAtPath)
     }
 }

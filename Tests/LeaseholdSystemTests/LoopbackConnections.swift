@@ -1,5 +1,5 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import LeaseholdSystem
 
@@ -84,14 +84,14 @@ final class LoopbackConnections {
 
     /// Opens a connection and returns the ID of the near end, as soon as that can send.
     func connect() throws -> ConnectionID {
-        let near = try #require(dial(endpoint))
+        let near = try XCTUnwrap(dial(endpoint))
         _ = try next { if case .connected(near) = $0 { true } else { nil } }
         return near
     }
 
     /// Opens a connection and returns the IDs of both ends.
     func open(to other: Endpoint? = nil) throws -> (near: ConnectionID, far: ConnectionID) {
-        let near = try #require(dial(other ?? endpoint))
+        let near = try XCTUnwrap(dial(other ?? endpoint))
         var connected = false
         var far: ConnectionID?
         _ = try next { event -> Bool? in
@@ -99,7 +99,7 @@ final class LoopbackConnections {
             if case .accepted(let id, listener: 5) = event { far = id }
             return connected && far != nil ? true : nil
         }
-        return (near, try #require(far))
+        return (near, try XCTUnwrap(far))
     }
 
     /// Runs the loop until the connection has received this many bytes, and consumes them.

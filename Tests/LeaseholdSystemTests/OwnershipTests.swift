@@ -1,40 +1,49 @@
 import Glibc
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
-struct OwnershipTests {
-    private let folder: TemporaryDirectory
+final class OwnershipTests: XCTestCase {
+    private var folder: TemporaryDirectory!
     private var data: String { "\(folder.path)/parent/data" }
 
-    init() throws {
+    override func setUpWithError() throws {
         folder = try TemporaryDirectory()
         try FileSystem.makeDirectory(data)
     }
 
-    @Test func privateAndMissingDirectoriesAreSafe() throws {
-        #expect(try FileSystem.pathControlledByOthers(to: data) == nil)
-        #expect(try FileSystem.pathControlledByOthers(to: "\(data)/../missing/too") == nil)
+    override func tearDown() { folder = nil }
+
+    func testPrivateAndMissingDirectoriesAreSafe() throws {
+        XCTAssertNil(try FileSystem.pathControlledByOthers(to: data))
+        XCTAssertNil(try FileSystem.pathControlledByOthers(to: "\(data)/../missing/too"))
     }
 
-    @Test(arguments: [0o770, 0o707, 0o1777] as [mode_t]) func writableDirectoryIsFoundBehindALink(mode: mode_t) throws {
-        try #require(chmod(data, mode) == 0 && symlink("parent/data", "\(folder.path)/link") == 0)
-        defer { unlink("\(folder.path)/link") }
-        #expect(try FileSystem.pathControlledByOthers(to: "\(folder.path)/link") == data)
+    func testWritableDirectoryIsFoundBehindALink() {
+        forEachCase([0o770, 0o707, 0o1777] as [mode_t]) { mode in
+            try requireEqual(chmod(data, mode), 0)
+            try requireEqual(symlink("parent/data", "\(folder.path)/link"), 0)
+            defer { unlink("\(folder.path)/link") }
+            XCTAssertEqual(try FileSystem.pathControlledByOthers(to: "\(folder.path)/link"), data)
+        }
     }
 
-    @Test func writableParentMustBeSticky() throws {
+    func testWritableParentMustBeSticky() throws {
         let parent = "\(folder.path)/parent"
-        try #require(chmod(parent, 0o777) == 0)
-        #expect(try FileSystem.pathControlledByOthers(to: data) == parent)
-        try #require(chmod(parent, 0o1777) == 0)
-        #expect(try FileSystem.pathControlledByOthers(to: data) == nil)
+        try requireEqual(chmod(parent, 0o777), 0)
+        XCTAssertEqual(try FileSystem.pathControlledByOthers(to: data), parent)
+        try requireEqual(chmod(parent, 0o1777), 0)
+        XCTAssertNil(try FileSystem.pathControlledByOthers(to: data))
     }
 
     /// Only root can give a file away.
-    @Test(.enabled(if: geteuid() == 0), arguments: ["parent", "parent/data", "parent/data/1.log"])
-    func entryOfAnotherUserIsFound(name: String) throws {
-        try FileSystem.writeAll([], to: "\(data)/1.log")
-        try #require(lchown("\(folder.path)/\(name)", 65_534, 65_534) == 0)
-        #expect(try FileSystem.pathControlledByOthers(to: data) == "\(folder.path)/\(name)")
+    func testEntryOfAnotherUserIsFound() throws {
+        try XCTSkipUnless(geteuid() == 0)
+        let cases: [String] = ["parent", "parent/data", "parent/data/1.log"]
+        forEachCase(cases) { name in
+            try FileSystem.writeAll([], to: "\(data)/1.log")
+            try requireEqual(lchown("\(folder.path)/\(name)", 65_534, 65_534), 0)
+            XCTAssertEqual(try FileSystem.pathControlledByOthers(to: data), "\(folder.path)/\(name)")
+        }
     }
 }

@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdSystem
 
 /// What the event loop expects of both backends.
-struct PollerTests {
+final class PollerTests: XCTestCase {
     private func readyData(of poller: borrowing Poller) throws -> [UInt64] {
         try (0..<poller.wait(atMost: .zero)).map { poller.event($0).data }
     }
@@ -15,7 +16,7 @@ struct PollerTests {
         return wakeUp
     }
 
-    @Test func wakeUpStaysReadyUntilItIsCleared() throws {
+    func testWakeUpStaysReadyUntilItIsCleared() throws {
         var poller = try Poller()
         let wakeUp = try WakeUp()
         try poller.add(wakeUp.number, .readable, data: 1)
@@ -24,19 +25,22 @@ struct PollerTests {
         let before = try [readyData(of: poller), readyData(of: poller)]
         wakeUp.clear()
         let after = try readyData(of: poller)
-        withExtendedLifetime(wakeUp) { #expect(before == [[1], [1]] && after.isEmpty) }
+        withExtendedLifetime(wakeUp) {
+            XCTAssertEqual(before, [[1], [1]])
+            assertEmpty(after)
+        }
     }
 
-    @Test func closedDescriptorIsForgotten() throws {
+    func testClosedDescriptorIsForgotten() throws {
         var poller = try Poller()
         try withExtendedLifetime(WakeUp()) { try poller.add($0.number, .readable, data: 1) }
         // It usually gets the same number.
         let successor = try signaledWakeUp()
         let ready = try readyData(of: poller)
-        withExtendedLifetime(successor) { #expect(ready.isEmpty) }
+        withExtendedLifetime(successor) { assertEmpty(ready) }
     }
 
-    @Test func readyDescriptorsTakeTurnsBehindThoseOfNormalPriority() throws {
+    func testReadyDescriptorsTakeTurnsBehindThoseOfNormalPriority() throws {
         CurrentProcess.raiseDescriptorLimit()
         var poller = try Poller()
         let wakeUps = try (0...300).map { _ in try signaledWakeUp() }
@@ -44,7 +48,7 @@ struct PollerTests {
             try poller.add(wakeUp.number, .readable, data: UInt64(index), priority: index == 300 ? .normal : .low)
         }
         let turns = try [readyData(of: poller), readyData(of: poller)]
-        #expect(turns.map(\.first) == [300, 300])
-        withExtendedLifetime(wakeUps) { #expect(Set(turns.joined()).count == 301) }
+        XCTAssertEqual(turns.map(\.first), [300, 300])
+        withExtendedLifetime(wakeUps) { XCTAssertEqual(Set(turns.joined()).count, 301) }
     }
 }

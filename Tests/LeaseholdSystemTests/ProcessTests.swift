@@ -1,27 +1,28 @@
 import LeaseholdBase
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
-struct ProcessTests {
+final class ProcessTests: XCTestCase {
     func shell(_ script: String) -> ChildProcess.Options { ChildProcess.Options(arguments: ["sh", "-c", script]) }
 
-    @Test func exitStatusOfAChildIsReported() throws {
+    func testExitStatusOfAChildIsReported() throws {
         let child = try ChildProcess.spawn(executable: "/bin/sh", shell("exit 7"))
-        #expect(try child.wait() == .exited(7))
-        let error = #expect(throws: SystemError.self) { _ = try child.poll() }
-        #expect(error?.code == .noChildProcess)
+        XCTAssertEqual(try child.wait(), .exited(7))
+        let error = assertThrows(SystemError.self) { _ = try child.poll() }
+        XCTAssertEqual(error?.code, .noChildProcess)
     }
 
-    @Test func childWithItsOwnGroupCanBeSignalled() throws {
+    func testChildWithItsOwnGroupCanBeSignalled() throws {
         var options = shell("kill -STOP $$")
         options.hasOwnGroup = true
         let child = try ChildProcess.spawn(executable: "/bin/sh", options)
-        #expect(try child.poll() == nil)
+        XCTAssertNil(try child.poll())
         try child.send(.kill)
-        #expect(try child.wait() == .killed(signal: 9))
+        XCTAssertEqual(try child.wait(), .killed(signal: 9))
     }
 
-    @Test func childGetsItsEnvironmentAndDirectory() throws {
+    func testChildGetsItsEnvironmentAndDirectory() throws {
         let directory = try TemporaryDirectory()
         let output = try File("\(directory.path)/output", .append)
         try output.write(Array("before ".utf8).span.bytes, at: 0)
@@ -29,21 +30,21 @@ struct ProcessTests {
         options.environment = ["A=1 2", "PATH=/bin:/usr/bin"]
         options.directory = "/usr"
         options.output = output.number
-        #expect(try ChildProcess.spawn(executable: "/bin/sh", options).wait() == .exited(0))
+        XCTAssertEqual(try ChildProcess.spawn(executable: "/bin/sh", options).wait(), .exited(0))
         let text = String(decoding: try FileSystem.readAll("\(directory.path)/output"), as: UTF8.self)
-        #expect(text == "before 1 2--/usr\n")
-        #expect(try FileSystem.linkTarget(of: "/proc/self/exe") == CurrentProcess.executablePath())
+        XCTAssertEqual(text, "before 1 2--/usr\n")
+        XCTAssertEqual(try FileSystem.linkTarget(of: "/proc/self/exe"), try CurrentProcess.executablePath())
     }
 
-    @Test func missingProgramFailsToStart() {
-        let error = #expect(throws: SystemError.self) {
+    func testMissingProgramFailsToStart() {
+        let error = assertThrows(SystemError.self) {
             _ = try ChildProcess.spawn(executable: "/nonexistent", .init(arguments: ["x"]))
         }
-        #expect(error == SystemError(call: .spawn, code: .notFound))
+        XCTAssertEqual(error, SystemError(call: .spawn, code: .notFound))
     }
 
-    @Test(.enabled(if: Descendants.canBeSupervised))
-    func childDiesWithTheThreadThatStartedIt() throws {
+    func testChildDiesWithTheThreadThatStartedIt() throws {
+        try XCTSkipUnless(Descendants.canBeSupervised)
         let started = Monitor<ChildProcess?>(nil)
         let thread = try SystemThread(name: "parent") {
             var options = ChildProcess.Options(arguments: ["sleep", "1000"])
@@ -52,11 +53,11 @@ struct ProcessTests {
             started.withLockAndNotify { $0 = child }
         }
         thread.join()
-        let child = try #require(started.withLock { $0 })
-        #expect(try child.wait() == .killed(signal: 9))
+        let child = try XCTUnwrap(started.withLock { $0 })
+        XCTAssertEqual(try child.wait(), .killed(signal: 9))
     }
 
-    @Test func signalsAreQueued() throws {
+    func testSignalsAreQueued() throws {
         let seen = Monitor<[Signal?]>([])
         // A signal that a thread raises is delivered to that thread and does not disturb other tests.
         let thread = try SystemThread(name: "signals") {
@@ -67,23 +68,23 @@ struct ProcessTests {
             seen.withLockAndNotify { $0 = [before, after] }
         }
         thread.join()
-        #expect(seen.withLock { $0 } == [nil, .hangUp])
+        XCTAssertEqual(seen.withLock { $0 }, [nil, .hangUp])
     }
 
-    @Test func currentProcessIsDescribed() throws {
-        #expect(try CurrentProcess.executablePath().hasPrefix("/"))
-        #expect(CurrentProcess.environment("PATH") != nil)
-        #expect(CurrentProcess.environment("LEASEHOLD_IS_NOT_SET") == nil)
-        #expect(!CurrentProcess.hostName.isEmpty)
-        #expect(try #require(CurrentProcess.residentBytes()) > 1 << 20)
-        #expect(CurrentProcess.raiseDescriptorLimit() > 0)
+    func testCurrentProcessIsDescribed() throws {
+        assertHasPrefix(try CurrentProcess.executablePath(), "/")
+        XCTAssertNotNil(CurrentProcess.environment("PATH"))
+        XCTAssertNil(CurrentProcess.environment("LEASEHOLD_IS_NOT_SET"))
+        XCTAssertFalse(CurrentProcess.hostName.isEmpty)
+        XCTAssertGreaterThan(try XCTUnwrap(CurrentProcess.residentBytes()), 1 << 20)
+        XCTAssertGreaterThan(CurrentProcess.raiseDescriptorLimit(), 0)
     }
 
-    @Test func clocksAdvanceAndRandomNumbersDiffer() throws {
+    func testClocksAdvanceAndRandomNumbersDiffer() throws {
         let first = SystemClocks.now
         let second = SystemClocks.now
-        #expect(first.monotonic <= second.monotonic)
-        #expect(first.wall.rawValue > 1_600_000_000_000_000_000)
-        #expect(try SystemRandom.next() != SystemRandom.next())
+        XCTAssertLessThanOrEqual(first.monotonic, second.monotonic)
+        XCTAssertGreaterThan(first.wall.rawValue, 1_600_000_000_000_000_000)
+        XCTAssertNotEqual(try SystemRandom.next(), try SystemRandom.next())
     }
 }

@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdSystem
 
 /// How identities share the buffers of a loop, and the reads of its turns.
-struct SharedConnectionsTests {
+final class SharedConnectionsTests: XCTestCase {
     private func open(_ loopback: LoopbackConnections, as name: String) throws -> (
         near: ConnectionID, far: ConnectionID
     ) {
@@ -25,29 +26,30 @@ struct SharedConnectionsTests {
         }
     }
 
-    @Test func ownersTakeTurnsAndSoDoTheirConnections() {
+    func testOwnersTakeTurnsAndSoDoTheirConnections() {
         var turns = ReadTurns()
         for _ in 0..<2 {
             for (slot, owner) in [1, 1, 1, 2, 3, 2].enumerated() {
                 turns.append(ConnectionID(slot: slot, generation: 1), of: FairShare.Owner(number: UInt64(owner)))
             }
-            #expect((0..<7).map { _ in turns.popFirst()?.slot } == [0, 3, 4, 1, 5, 2, nil])
+            XCTAssertEqual((0..<7).map { _ in turns.popFirst()?.slot }, [0, 3, 4, 1, 5, 2, nil])
         }
     }
 
-    @Test func manyConnectionsOfOneIdentityGetOneShareOfATurn() throws {
+    func testManyConnectionsOfOneIdentityGetOneShareOfATurn() throws {
         let loopback = try LoopbackConnections(maxConnections: 256)
         let greedy = try (0..<100).map { _ in try open(loopback, as: "client/greedy") }
         let modest = try open(loopback, as: "client/modest")
         for pair in greedy { _ = loopback.send(bytes(kibibytes: 8), to: pair.near) }
         _ = loopback.send([1], to: modest.near)
         try loopback.turn()
-        #expect(loopback.input(of: modest.far) == [1])
-        #expect(greedy.reduce(0) { $0 + loopback.input(of: $1.far).count } <= ConnectionLoop.turnReadBytes)
-        for pair in greedy { #expect(try loopback.receive(8 << 10, at: pair.far).count == 8 << 10) }
+        XCTAssertEqual(loopback.input(of: modest.far), [1])
+        XCTAssertLessThanOrEqual(
+            greedy.reduce(0) { $0 + loopback.input(of: $1.far).count }, ConnectionLoop.turnReadBytes)
+        for pair in greedy { XCTAssertEqual(try loopback.receive(8 << 10, at: pair.far).count, 8 << 10) }
     }
 
-    @Test func readyClientsDelayNeitherPeersNorWakeUps() throws {
+    func testReadyClientsDelayNeitherPeersNorWakeUps() throws {
         _ = CurrentProcess.raiseDescriptorLimit()
         // Unix sockets deliver data before the write returns.
         let directory = try TemporaryDirectory()
@@ -66,13 +68,13 @@ struct SharedConnectionsTests {
         loopback.loop.flush()
         wakeUp.signal()
         try loopback.turn()
-        for end in [peer.near, peer.far] { #expect(loopback.input(of: end) == [2]) }
-        #expect(loopback.events.contains { if case .ready(tag: 7) = $0 { true } else { false } })
+        for end in [peer.near, peer.far] { XCTAssertEqual(loopback.input(of: end), [2]) }
+        assertAny(loopback.events) { if case .ready(tag: 7) = $0 { true } else { false } }
         wakeUp.clear()
-        for pair in clients { #expect(try loopback.receive(1, at: pair.far) == [1]) }
+        for pair in clients { XCTAssertEqual(try loopback.receive(1, at: pair.far), [1]) }
     }
 
-    @Test func identityWithMostMemoryLosesConnections() throws {
+    func testIdentityWithMostMemoryLosesConnections() throws {
         let loopback = try LoopbackConnections(bufferBudget: 4 << 20)
         // Its one connection is larger than each of the others.
         let modest = try open(loopback, as: "client/modest")
@@ -80,15 +82,15 @@ struct SharedConnectionsTests {
         let greedy = try (0..<30).map { _ in try open(loopback, as: "client/greedy") }
         for pair in greedy { try fill(pair, kibibytes: 30, loopback) }
         try loopback.turn()
-        #expect(loopback.isOpen(modest.far))
-        #expect((1..<30).contains(greedy.count { loopback.isOpen($0.far) }))
-        #expect(loopback.loop.shared.buffers.used <= 4 << 20)
-        #expect(loopback.loop.takeThrottledNotice(now: .zero)?.hasPrefix("client/greedy ") == true)
+        XCTAssertTrue(loopback.isOpen(modest.far))
+        assertContains((1..<30), greedy.count { loopback.isOpen($0.far) })
+        XCTAssertLessThanOrEqual(loopback.loop.shared.buffers.used, 4 << 20)
+        XCTAssertEqual(loopback.loop.takeThrottledNotice(now: .zero)?.hasPrefix("client/greedy "), true)
         for pair in greedy + [modest] { loopback.loop.abort(pair.far) }
-        #expect(loopback.loop.shared.buffers.used == 0)
+        XCTAssertEqual(loopback.loop.shared.buffers.used, 0)
     }
 
-    @Test func evictionsFollowTheRemainingMemoryOfOwners() throws {
+    func testEvictionsFollowTheRemainingMemoryOfOwners() throws {
         let loopback = try LoopbackConnections()
         let slots = try [("a", 30), ("a", 50), ("a", 40), ("b", 100), ("c", 0), ("d", 35)].map { name, bytes in
             let slot = try open(loopback, as: "client/\(name)").far.slot
@@ -96,35 +98,39 @@ struct SharedConnectionsTests {
             return slot
         }
         let order = loopback.loop.evictionOrder()
-        #expect(order == [1, 3, 2, 5, 0].map { slots[$0] })
+        XCTAssertEqual(order, [1, 3, 2, 5, 0].map { slots[$0] })
     }
 
-    @Test(arguments: Transport.allCases) func outputThatIsReadCostsNoConnection(transport: Transport) throws {
-        let loopback = try LoopbackConnections(over: transport, bufferBudget: 64 << 10)
-        let pairs = try (0..<20).map { _ in try loopback.open() }
-        for pair in pairs { #expect(loopback.send(bytes(kibibytes: 10), to: pair.far)) }
-        for pair in pairs { #expect(try loopback.receive(10 << 10, at: pair.near).count == 10 << 10) }
+    func testOutputThatIsReadCostsNoConnection() {
+        forEachCase(Transport.allCases) { transport in
+            let loopback = try LoopbackConnections(over: transport, bufferBudget: 64 << 10)
+            let pairs = try (0..<20).map { _ in try loopback.open() }
+            for pair in pairs { XCTAssertTrue(loopback.send(bytes(kibibytes: 10), to: pair.far)) }
+            for pair in pairs { XCTAssertEqual(try loopback.receive(10 << 10, at: pair.near).count, 10 << 10) }
+        }
     }
 
-    @Test func idleBuffersAreFreed() throws {
+    func testIdleBuffersAreFreed() throws {
         let loopback = try LoopbackConnections()
         loopback.loop.sweepInterval = .zero
         let pair = try loopback.open()
         try fill(pair, kibibytes: 100, loopback)
         for _ in 0..<2 { try loopback.turn() }
-        #expect(loopback.loop.shared.buffers.used >= 96 << 10)
+        XCTAssertGreaterThanOrEqual(loopback.loop.shared.buffers.used, 96 << 10)
         loopback.loop.consume(100 << 10, of: pair.far)
         for _ in 0..<2 { try loopback.turn() }
-        #expect(loopback.loop.shared.buffers.used == 0)
+        XCTAssertEqual(loopback.loop.shared.buffers.used, 0)
     }
 
-    @Test(arguments: Transport.allCases) func unreadOutputTimesOut(transport: Transport) throws {
-        let loopback = try LoopbackConnections(over: transport, limits: ConnectionLimits(maxOutputBytes: 64 << 20))
-        (loopback.loop.sweepInterval, loopback.loop.outputTimeout) = (.zero, .zero)
-        let pair = try loopback.open()
-        // More than the input of the other end and the buffers of the kernel.
-        #expect(loopback.send(bytes(kibibytes: 48 << 10), to: pair.far))
-        #expect(try loopback.closeReason(of: pair.far) == .outputTimedOut)
-        #expect(loopback.loop.shared.buffers.used == 0)
+    func testUnreadOutputTimesOut() {
+        forEachCase(Transport.allCases) { transport in
+            let loopback = try LoopbackConnections(over: transport, limits: ConnectionLimits(maxOutputBytes: 64 << 20))
+            (loopback.loop.sweepInterval, loopback.loop.outputTimeout) = (.zero, .zero)
+            let pair = try loopback.open()
+            // More than the input of the other end and the buffers of the kernel.
+            XCTAssertTrue(loopback.send(bytes(kibibytes: 48 << 10), to: pair.far))
+            XCTAssertEqual(try loopback.closeReason(of: pair.far), .outputTimedOut)
+            XCTAssertEqual(loopback.loop.shared.buffers.used, 0)
+        }
     }
 }

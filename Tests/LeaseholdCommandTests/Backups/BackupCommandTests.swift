@@ -8,7 +8,8 @@ import LeaseholdReplica
 import LeaseholdServer
 import LeaseholdSystem
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// A temporary directory for one test.
 final class ScratchDirectory {
@@ -26,7 +27,7 @@ final class ScratchDirectory {
     var names: [String] { (try? FileSystem.list(path)) ?? [] }
 }
 
-struct BackupCommandTests {
+final class BackupCommandTests: XCTestCase {
     private static let small = JournalConfiguration(budgetBytes: 512 << 10)
     private static let node = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:7901", clientAddress: "127.0.0.1:7801")
     private static let saved = WallTime(1_750_000_000 * 1_000_000_000)
@@ -40,7 +41,7 @@ struct BackupCommandTests {
                 incarnation: Incarnation($0))
         }
         let cluster = ClusterID(high: 7, low: 8)
-        let membership = try #require(
+        let membership = try XCTUnwrap(
             Membership(
                 clusterID: cluster, members: members, voters: [NodeID(1), NodeID(2)], learners: [NodeID(3)]))
         var machine = StateMachine()
@@ -56,7 +57,7 @@ struct BackupCommandTests {
         }
         if !rules.isEmpty {
             let administrator = ClientInstance(10)
-            let secret = try #require(unsafe CredentialHash([UInt8](repeating: 7, count: 32).span.bytes))
+            let secret = try XCTUnwrap(unsafe CredentialHash([UInt8](repeating: 7, count: 32).span.bytes))
             let changes: [(UInt64, (RequestHeader) -> Command)] = [
                 (4, { Command($0, .changeRights(.setRules(rules, replacing: 0))) }),
                 (5, { Command($0, .changeRights(.block("client/eve"))) }),
@@ -70,7 +71,7 @@ struct BackupCommandTests {
                 command(header).encode(into: &payload)
                 let stamp = EntryStamp(index: LogIndex(index), logTime: LogTime(5_000_000), wallTime: saved)
                 try machine.apply(payload.span.bytes, at: stamp, into: &output)
-                if case .refused(let error) = output.outcome { Issue.record("\(error)") }
+                if case .refused(let error) = output.outcome { XCTFail("\(error)") }
             }
         }
         var content: [UInt8] = []
@@ -105,51 +106,54 @@ struct BackupCommandTests {
 
     private func text(_ members: [JSON.Member]) -> String { JSON.object(members).text }
 
-    @Test func reportsDescribeTheBackup() throws {
+    func testReportsDescribeTheBackup() throws {
         let scratch = try ScratchDirectory()
         let bytes = try Self.backup()
         try FileSystem.writeAll(bytes, to: scratch("f"))
         let (backup, id) = try BackupFile.read(scratch("f"))
         let report = BackupReport("f", id, backup)
         let json = text(report.jsonFields)
-        #expect(json.hasPrefix(#"{"file": "f", "bytes": \#(bytes.count), "checksum": ""#))
+        assertHasPrefix(json, #"{"file": "f", "bytes": \#(bytes.count), "checksum": ""#)
         for part in [
             #""cluster": "00000000000000070000000000000008", "last": 3, "last_term": 4, "log_time_ms": 5, "#,
             #"5, "wall_time_ms": 1750000000000, "quarantine_ms": 0, "leases": 2, "claims": 2, "clients": 1, "#,
             #"1, "proposed_quarantine_ms": 60000, "digest": "\#(backup.machine.digest)", "joint": false, "nodes": [{"id": 1, "voter": true, "#,
             #"true, "peer_address": "10.0.0.1:7501", "client_address": "10.0.0.1:7401", "#,
             #", "incarnation": "0000000000000001"}, "#,
-        ] { #expect(json.contains(part)) }
-        #expect(json.hasSuffix(#""client_address": "10.0.0.3:7401", "incarnation": "0000000000000003"}]}"#))
-        #expect(json.contains(#"{"id": 3, "voter": false, "#))
-        #expect(report.table.contains("as of        2025-06-15 15:06:40 UTC\n"))
-        #expect(report.table.contains("if restored  a quarantine of 1m is enough"))
-        #expect(report.table.contains(" 3  no     10.0.0.3:7501"))
+        ] { assertContains(json, part) }
+        assertHasSuffix(json, #""client_address": "10.0.0.3:7401", "incarnation": "0000000000000003"}]}"#)
+        assertContains(json, #"{"id": 3, "voter": false, "#)
+        assertContains(report.table, "as of        2025-06-15 15:06:40 UTC\n")
+        assertContains(report.table, "if restored  a quarantine of 1m is enough")
+        assertContains(report.table, " 3  no     10.0.0.3:7501")
     }
 
-    @Test func otherFilesAreRefused() throws {
+    func testOtherFilesAreRefused() throws {
         let scratch = try ScratchDirectory()
         let bytes = try Self.backup()
         try FileSystem.writeAll(bytes + [10], to: scratch("longer"))
         let longer = try failure(["backup", "inspect", scratch("longer")])
-        #expect(longer?.code == .corrupt)
-        #expect(longer?.message.contains("offset \(bytes.count)") == true)
-        #expect(longer?.message.contains("unexpected bytes after the end") == true)
+        XCTAssertEqual(longer?.code, .corrupt)
+        XCTAssertEqual(longer?.message.contains("offset \(bytes.count)"), true)
+        XCTAssertEqual(longer?.message.contains("unexpected bytes after the end"), true)
         let restore = ["backup", "restore", scratch("longer"), "--data", scratch("new")]
-        #expect(try failure(restore + ["--nodes", "127.0.0.1:1", "--force"])?.code == .corrupt)
-        #expect(!scratch.names.contains("new"))
+        XCTAssertEqual(try failure(restore + ["--nodes", "127.0.0.1:1", "--force"])?.code, .corrupt)
+        assertNotContains(scratch.names, "new")
 
         try FileSystem.writeAll(Array("hello\n".utf8), to: scratch("text"))
         let text = try failure(["backup", "inspect", scratch("text")])
-        #expect(text?.code == .corrupt && text?.message.contains("is not a backup") == true)
+        XCTAssertEqual(text?.code, .corrupt)
+        XCTAssertEqual(text?.message.contains("is not a backup"), true)
         let directory = try failure(["backup", "inspect", scratch.path])
-        #expect(directory?.code == .ioError && directory?.message.contains("is a directory") == true)
-        #expect(try failure(["backup", "inspect", "/dev/null"])?.message.contains("is not a regular file") == true)
-        #expect(try failure(["backup", "save", ""])?.code == .usage)
-        #expect(try failure(["node", "replace", "1", "1"])?.code == .usage)
+        XCTAssertEqual(directory?.code, .ioError)
+        XCTAssertEqual(directory?.message.contains("is a directory"), true)
+        XCTAssertEqual(
+            try failure(["backup", "inspect", "/dev/null"])?.message.contains("is not a regular file"), true)
+        XCTAssertEqual(try failure(["backup", "save", ""])?.code, .usage)
+        XCTAssertEqual(try failure(["node", "replace", "1", "1"])?.code, .usage)
     }
 
-    @Test func restoredDirectoriesCanBeBackedUp() throws {
+    func testRestoredDirectoriesCanBeBackedUp() throws {
         let scratch = try ScratchDirectory()
         try FileSystem.writeAll(try Self.backup(), to: scratch("f"))
         let clock = WallTime(Self.saved.rawValue + 60_000_000_000)
@@ -157,27 +161,28 @@ struct BackupCommandTests {
             scratch("f"), as: Self.node, in: scratch("deep/1"), at: clock, quarantine: .seconds(86_400),
             journal: Self.small)
         let json = text(restored.jsonFields)
-        #expect(json.hasPrefix(#"{"data": "\#(scratch("deep/1"))", "node": 1, "incarnation": ""#))
-        #expect(json.contains(#""quarantine_ms": 86400000, "leases": 2, "claims": 2, "file": ""#))
-        #expect(
-            json.hasSuffix(
-                #""old_cluster": "00000000000000070000000000000008", "old_last": 3, "old_wall_time_ms": 1750000000000, "#
-                    + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "credentials": []}"#))
-        #expect(restored.table.contains("quarantine   no leases for the first 24h\n"))
+        assertHasPrefix(json, #"{"data": "\#(scratch("deep/1"))", "node": 1, "incarnation": ""#)
+        assertContains(json, #""quarantine_ms": 86400000, "leases": 2, "claims": 2, "file": ""#)
+        assertHasSuffix(
+            json,
+            #""old_cluster": "00000000000000070000000000000008", "old_last": 3, "old_wall_time_ms": 1750000000000, "#
+                + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "credentials": []}"#)
+        assertContains(restored.table, "quarantine   no leases for the first 24h\n")
 
         // A process that another test starts may have inherited the restore's lock for a moment.
         let saved = try StoppedNodeBackup(scratch("deep/1"), to: scratch("g"), takesUncommitted: false, isRunning: true)
-        #expect(text(saved.jsonFields).hasSuffix(#", "node": 1, "uncommitted": 0, "uncommitted_included": false}"#))
+        assertHasSuffix(text(saved.jsonFields), #", "node": 1, "uncommitted": 0, "uncommitted_included": false}"#)
         let (backup, _) = try BackupFile.read(scratch("g"))
-        #expect(backup.machine.leaseCount == 2 && backup.quarantineRemaining == .seconds(86_400))
-        #expect(saved.table.hasSuffix("\nSaved from node 1.\n"))
-        #expect(saved.table.contains("quarantine   no leases are granted for another 24h\n"))
+        XCTAssertEqual(backup.machine.leaseCount, 2)
+        XCTAssertEqual(backup.quarantineRemaining, .seconds(86_400))
+        assertHasSuffix(saved.table, "\nSaved from node 1.\n")
+        assertContains(saved.table, "quarantine   no leases are granted for another 24h\n")
         _ = try RestoredNode(
             scratch("g"), as: Self.node, in: scratch("2"), at: clock, quarantine: .zero, journal: Self.small)
-        #expect(scratch.names == ["2", "deep", "f", "g"], "no other files are left")
+        XCTAssertEqual(scratch.names, ["2", "deep", "f", "g"], "no other files are left")
     }
 
-    @Test func restoreAsksWhatToDoWithRules() throws {
+    func testRestoreAsksWhatToDoWithRules() throws {
         let scratch = try ScratchDirectory()
         let rule = RightsRule(identity: "client/worker", right: .hold, prefix: "jobs/")
         try FileSystem.writeAll(try Self.backup(rules: [rule]), to: scratch("f"))
@@ -188,20 +193,21 @@ struct BackupCommandTests {
                 journal: Self.small)
         }
         // Nobody could change the rules.
-        let refused = #expect(throws: CommandError.self) { try restore("plain", RestoredRights()) }
-        #expect(refused?.code == .tlsRequired && refused?.message.contains("--drop rules") == true)
-        #expect(scratch.names == ["f"])
+        let refused = assertThrows(CommandError.self) { try restore("plain", RestoredRights()) }
+        XCTAssertEqual(refused?.code, .tlsRequired)
+        XCTAssertEqual(refused?.message.contains("--drop rules"), true)
+        XCTAssertEqual(scratch.names, ["f"])
         let itself = RestoredRights(usesTLS: true, blocked: ["node/127.0.0.1"])
-        #expect(throws: CommandError.self) { try restore("itself", itself) }
+        assertThrows(CommandError.self) { try restore("itself", itself) }
         let kept = try restore("kept", RestoredRights(usesTLS: true, blocked: ["client/late"]))
         let list = "client/worker hold jobs/\n# blocked: client/eve\n# blocked: client/late\nThese credentials"
-        #expect(kept.table.contains(list))
-        #expect(kept.table.contains("These credentials are valid in the new cluster:\n6 client/cron \"billing\"\n"))
+        assertContains(kept.table, list)
+        assertContains(kept.table, "These credentials are valid in the new cluster:\n6 client/cron \"billing\"\n")
         let dropped = try restore("dropped", RestoredRights(dropsRules: true, dropsCredentials: true))
-        #expect(text(dropped.jsonFields).hasSuffix(#""rules": [], "blocked": ["client/eve"], "credentials": []}"#))
+        assertHasSuffix(text(dropped.jsonFields), #""rules": [], "blocked": ["client/eve"], "credentials": []}"#)
     }
 
-    @Test func existingFilesAndDirectoriesAreNotOverwritten() throws {
+    func testExistingFilesAndDirectoriesAreNotOverwritten() throws {
         let scratch = try ScratchDirectory()
         let bytes = try Self.backup()
         try FileSystem.writeAll(bytes, to: scratch("f"))
@@ -209,28 +215,30 @@ struct BackupCommandTests {
         _ = try RestoredNode(
             scratch("f"), as: Self.node, in: scratch("1"), at: clock, quarantine: .seconds(86_400), journal: Self.small)
         for name in ["f", "1", "none/f"] {
-            let found = try #require(try failure(["backup", "save", scratch(name), "--data", scratch("1")]))
-            #expect([.usage, .ioError].contains(found.code) && found.message.contains(scratch(name)))
+            let found = try XCTUnwrap(try failure(["backup", "save", scratch(name), "--data", scratch("1")]))
+            assertContains([.usage, .ioError], found.code)
+            assertContains(found.message, scratch(name))
         }
-        #expect(try FileSystem.readAll(scratch("f")) == bytes)
-        #expect(scratch.names == ["1", "f"])
+        XCTAssertEqual(try FileSystem.readAll(scratch("f")), bytes)
+        XCTAssertEqual(scratch.names, ["1", "f"])
     }
 
-    @Test func directoriesOfRunningNodesAreRefused() throws {
+    func testDirectoriesOfRunningNodesAreRefused() throws {
         let scratch = try ScratchDirectory()
         try FileSystem.writeAll(try Self.backup(), to: scratch("f"))
         let clock = WallTime(Self.saved.rawValue + 1_000_000_000)
         _ = try RestoredNode(
             scratch("f"), as: Self.node, in: scratch("1"), at: clock, quarantine: .seconds(86_400), journal: Self.small)
         let lock = try DirectoryLock(scratch("1"))
-        let found = try #require(try failure(["backup", "save", scratch("g"), "--data", scratch("1")]))
+        let found = try XCTUnwrap(try failure(["backup", "save", scratch("g"), "--data", scratch("1")]))
         withExtendedLifetime(lock) {}
-        #expect(found.code == .inUse && found.code.exitStatus == 73)
-        #expect(found.message.contains("stop its node first"))
-        #expect(scratch.names == ["1", "f"])
+        XCTAssertEqual(found.code, .inUse)
+        XCTAssertEqual(found.code.exitStatus, 73)
+        assertContains(found.message, "stop its node first")
+        XCTAssertEqual(scratch.names, ["1", "f"])
     }
 
-    @Test func damagedAndNewerBackupsAreRefused() throws {
+    func testDamagedAndNewerBackupsAreRefused() throws {
         let scratch = try ScratchDirectory()
         let bytes = try Self.backup()
         var damaged = bytes
@@ -253,30 +261,33 @@ struct BackupCommandTests {
                 "backup", "restore", scratch(name), "--data", scratch("1"), "--nodes", "127.0.0.1:1", "--force",
             ]
             for line in [["backup", "inspect", scratch(name)], restore] {
-                let found = try #require(try failure(line))
-                #expect(found.code.rawValue == code && found.code.exitStatus == exit)
-                #expect(found.message.hasPrefix(scratch(name)) && found.message.contains(words))
+                let found = try XCTUnwrap(try failure(line))
+                XCTAssertEqual(found.code.rawValue, code)
+                XCTAssertEqual(found.code.exitStatus, exit)
+                assertHasPrefix(found.message, scratch(name))
+                assertContains(found.message, words)
             }
         }
-        #expect(!scratch.names.contains("1"), "a failed restore creates no directory")
+        assertNotContains(scratch.names, "1", "a failed restore creates no directory")
     }
 
-    @Test func unsetClockIsRefused() throws {
+    func testUnsetClockIsRefused() throws {
         let scratch = try ScratchDirectory()
         try FileSystem.writeAll(try Self.backup(), to: scratch("f"))
         do throws(CommandError) {
             _ = try RestoredNode(
                 scratch("f"), as: Self.node, in: scratch("1"), at: WallTime(1_000_000_000 * 1_000_000_000),
                 quarantine: .seconds(86_400), journal: Self.small)
-            Issue.record("restored with a clock that is behind")
+            XCTFail("restored with a clock that is behind")
         } catch {
-            #expect(error.code == .usage && error.message.contains("it was saved at 2025-06-15 15:06:40 UTC"))
-            #expect(error.message.contains("this machine's clock says 2001-09-09 01:46:40 UTC; correct the clock"))
+            XCTAssertEqual(error.code, .usage)
+            assertContains(error.message, "it was saved at 2025-06-15 15:06:40 UTC")
+            assertContains(error.message, "this machine's clock says 2001-09-09 01:46:40 UTC; correct the clock")
         }
-        #expect(scratch.names == ["f"])
+        XCTAssertEqual(scratch.names, ["f"])
     }
 
-    @Test func interruptedRestoresCanBeRepeated() throws {
+    func testInterruptedRestoresCanBeRepeated() throws {
         let scratch = try ScratchDirectory()
         try FileSystem.writeAll(try Self.backup(), to: scratch("f"))
         // An interrupted restore leaves everything except the identity, which is written last.
@@ -287,45 +298,50 @@ struct BackupCommandTests {
                 journal: Self.small)
             try FileSystem.rename(scratch("1/identity"), to: scratch("1/identity.tmp"))
         }
-        #expect(try failure(["backup", "save", scratch("g"), "--data", scratch("1")])?.code == .ioError)
+        XCTAssertEqual(try failure(["backup", "save", scratch("g"), "--data", scratch("1")])?.code, .ioError)
         try FileSystem.rename(scratch("1/identity.tmp"), to: scratch("1/identity"))
         _ = try StoppedNodeBackup(scratch("1"), to: scratch("g"), takesUncommitted: false)
     }
 
-    @Test func otherDirectoriesAreNotChanged() throws {
+    func testOtherDirectoriesAreNotChanged() throws {
         let scratch = try ScratchDirectory()
         try FileSystem.makeDirectory(scratch("empty"))
         for name in ["empty", "missing"] {
-            let found = try #require(try failure(["backup", "save", scratch("f"), "--data", scratch(name)]))
-            #expect(
-                found.code == .ioError
-                    && found.message.contains(
-                        "is not a node's data directory; give the directory that serve")
-            )
+            let found = try XCTUnwrap(try failure(["backup", "save", scratch("f"), "--data", scratch(name)]))
+            XCTAssertEqual(found.code, .ioError)
+            assertContains(found.message, "is not a node's data directory; give the directory that serve")
         }
-        #expect(try FileSystem.list(scratch("empty")).isEmpty && scratch.names == ["empty"])
+        assertEmpty(try FileSystem.list(scratch("empty")))
+        XCTAssertEqual(scratch.names, ["empty"])
     }
 
-    @Test(arguments: ["", "--nodes a.example,b.example", "--node-name a.example"])
-    func restoresNeedTheNameOfTheNode(flags: String) throws {
-        let line =
-            ["backup", "restore", "/nothing", "--data", "/nothing/here"]
-            + flags.split(separator: " ").map(String.init)
-        #expect(try failure(line)?.code == .usage)
+    func testRestoresNeedTheNameOfTheNode() {
+        let cases: [String] = ["", "--nodes a.example,b.example", "--node-name a.example"]
+        forEachCase(cases) { flags in
+            let line =
+                ["backup", "restore", "/nothing", "--data", "/nothing/here"]
+                + flags.split(separator: " ").map(String.init)
+            XCTAssertEqual(try failure(line)?.code, .usage)
+        }
     }
 
-    @Test func failedBackupsLeaveNoFile() throws {
+    func testFailedBackupsLeaveNoFile() throws {
         let scratch = try ScratchDirectory()
         let line = ["backup", "save", scratch("f"), "--endpoints", "127.0.0.1:1", "--timeout", "20ms"]
-        let found = try #require(try failure(line))
-        #expect(found.code == .unreachable && scratch.names == [])
+        let found = try XCTUnwrap(try failure(line))
+        XCTAssertEqual(found.code, .unreachable)
+        XCTAssertEqual(scratch.names, [])
     }
 
-    @Test(arguments: [
-        "--data /nothing --endpoints a:1", "--data /nothing --node 1", "--data /nothing --timeout 1s", "--uncommitted",
-        "--node first",
-    ]) func flagsOfRunningAndStoppedNodesExcludeEachOther(flags: String) throws {
-        let line = ["backup", "save", "/tmp/never"] + flags.split(separator: " ").map(String.init)
-        #expect(try failure(line)?.code == .usage)
+    func testFlagsOfRunningAndStoppedNodesExcludeEachOther() {
+        let cases: [String] = [
+            "--data /nothing --endpoints a:1", "--data /nothing --node 1", "--data /nothing --timeout 1s",
+            "--uncommitted",
+            "--node first",
+        ]
+        forEachCase(cases) { flags in
+            let line = ["backup", "save", "/tmp/never"] + flags.split(separator: " ").map(String.init)
+            XCTAssertEqual(try failure(line)?.code, .usage)
+        }
     }
 }

@@ -1,9 +1,10 @@
 import LeaseholdBase
 import LeaseholdCommand
-import Testing
+import TestSupport
+import XCTest
 
 /// When a node saves backups, and which ones it deletes.
-struct ScheduledBackupTests {
+final class ScheduledBackupTests: XCTestCase {
     private static let hour: Int64 = 3_600
     /// 2026-12-26 20:00:00 UTC.
     private static let start = WallTime(1_798_315_200_000_000_000)
@@ -28,76 +29,80 @@ struct ScheduledBackupTests {
         }
     }
 
-    @Test func nodesThatStartTogetherBeginAtDifferentTimes() {
+    func testNodesThatStartTogetherBeginAtDifferentTimes() {
         let firstDue = (1...5).map { node in (0...300).first { hourly(node: node).isDue(at: time($0)) } }
-        #expect(firstDue == [0, 60, 120, 180, 240])
+        XCTAssertEqual(firstDue, [0, 60, 120, 180, 240])
     }
 
-    @Test func nextBackupIsDueOneIntervalAfterTheLastBegan() {
+    func testNextBackupIsDueOneIntervalAfterTheLastBegan() {
         var schedule = hourly()
         schedule.recordSuccess(begunAt: time(10))
-        #expect(!schedule.isDue(at: time(Self.hour + 9)) && schedule.isDue(at: time(Self.hour + 10)))
+        XCTAssertFalse(schedule.isDue(at: time(Self.hour + 9)))
+        XCTAssertTrue(schedule.isDue(at: time(Self.hour + 10)))
     }
 
-    @Test func restartNeitherRepeatsNorSkipsABackup() {
+    func testRestartNeitherRepeatsNorSkipsABackup() {
         var schedule = hourly()
         schedule.lastSuccess = series(names(at: [-Self.hour - 600, -600])).lastTime
-        #expect(!schedule.isDue(at: time(2_999)) && schedule.isDue(at: time(3_000)))
+        XCTAssertFalse(schedule.isDue(at: time(2_999)))
+        XCTAssertTrue(schedule.isDue(at: time(3_000)))
         schedule.lastSuccess = series(names(at: [-5 * Self.hour])).lastTime
-        #expect(schedule.isDue(at: time(0)))
+        XCTAssertTrue(schedule.isDue(at: time(0)))
     }
 
-    @Test func backupInTheFutureDoesNotStopTheSchedule() {
+    func testBackupInTheFutureDoesNotStopTheSchedule() {
         var schedule = hourly()
         schedule.lastSuccess = time(1_000 * Self.hour).wall
-        #expect(schedule.isDue(at: time(0)))
+        XCTAssertTrue(schedule.isDue(at: time(0)))
     }
 
-    @Test(arguments: [-1_000_000, 1_000_000] as [Int64])
-    func clockThatJumpsAtMostDoublesTheRate(error: Int64) {
-        var schedule = hourly()
-        schedule.recordSuccess(begunAt: time(0))
-        #expect(!schedule.isDue(at: time(1_799, wrongBy: error)) && schedule.isDue(at: time(1_800, wrongBy: error)))
+    func testClockThatJumpsAtMostDoublesTheRate() {
+        forEachCase([-1_000_000, 1_000_000] as [Int64]) { error in
+            var schedule = hourly()
+            schedule.recordSuccess(begunAt: time(0))
+            XCTAssertFalse(schedule.isDue(at: time(1_799, wrongBy: error)))
+            XCTAssertTrue(schedule.isDue(at: time(1_800, wrongBy: error)))
+        }
     }
 
-    @Test func retryDelayDoublesUpToALimitAndEndsWithASuccess() {
+    func testRetryDelayDoublesUpToALimitAndEndsWithASuccess() {
         var schedule = hourly()
         func delayAfterFailure() -> Int64? {
             schedule.retryLater(at: time(Self.hour).monotonic)
             return (0...Self.hour).first { schedule.isDue(at: time(Self.hour + $0)) }
         }
         let delays = (1...9).map { _ in delayAfterFailure() }
-        #expect(delays == [10, 20, 40, 80, 160, 320, 640, 900, 900])
+        XCTAssertEqual(delays, [10, 20, 40, 80, 160, 320, 640, 900, 900])
         schedule.recordSuccess(begunAt: time(0))
         let delay = delayAfterFailure()
-        #expect(delay == 10)
+        XCTAssertEqual(delay, 10)
     }
 
-    @Test func nameHasTheTimeTheOwnerAndANumber() {
-        #expect(names(at: [0, 61])[1] == "20261226T200101Z-node1-00000000000000ab-000002.backup")
+    func testNameHasTheTimeTheOwnerAndANumber() {
+        XCTAssertEqual(names(at: [0, 61])[1], "20261226T200101Z-node1-00000000000000ab-000002.backup")
     }
 
-    @Test func everyTimeIsReadBackFromItsName() {
+    func testEveryTimeIsReadBackFromItsName() {
         for seconds in stride(from: 0, to: 18_000_000_000, by: 17_999_993) as StrideTo<UInt64> {
             let time = WallTime(seconds * 1_000_000_000)
-            #expect(series([series([]).nextName(at: time)]).lastTime == time)
+            XCTAssertEqual(series([series([]).nextName(at: time)]).lastTime, time)
         }
     }
 
-    @Test func retentionCountsTheNextBackup() {
+    func testRetentionCountsTheNextBackup() {
         let own = names(at: [0, 1, 2])
-        #expect(series(own).obsoleteAfterNext(keeping: 4).isEmpty)
-        #expect(series(own).obsoleteAfterNext(keeping: 3) == [own[0]])
-        #expect(series(own).obsoleteAfterNext(keeping: 1) == own)
+        assertEmpty(series(own).obsoleteAfterNext(keeping: 4))
+        XCTAssertEqual(series(own).obsoleteAfterNext(keeping: 3), [own[0]])
+        XCTAssertEqual(series(own).obsoleteAfterNext(keeping: 1), own)
     }
 
-    @Test func retentionDeletesTheEarliestWrittenWhateverTheClockSaid() {
+    func testRetentionDeletesTheEarliestWrittenWhateverTheClockSaid() {
         let own = names(at: [1_000_000, 0, -1_000_000])
-        #expect(series(own.sorted()).obsoleteAfterNext(keeping: 2) == [own[0], own[1]])
-        #expect(series(own.sorted()).lastTime == time(-1_000_000).wall)
+        XCTAssertEqual(series(own.sorted()).obsoleteAfterNext(keeping: 2), [own[0], own[1]])
+        XCTAssertEqual(series(own.sorted()).lastTime, time(-1_000_000).wall)
     }
 
-    @Test func filesOfOthersAreNeverDeleted() {
+    func testFilesOfOthersAreNeverDeleted() {
         let own = names(at: [0])[0]
         let backups =
             names(at: [0, 1], node: 2) + names(at: [0, 1], incarnation: 0xCD)
@@ -106,7 +111,8 @@ struct ScheduledBackupTests {
                 "",
             ]
         let found = series(backups + backups.map { "\($0).1f.tmp" } + ["\(own).1f.tmp"])
-        #expect(found.obsoleteAfterNext(keeping: 1).isEmpty && found.lastTime == nil)
-        #expect(found.leftovers == ["\(own).1f.tmp"])
+        assertEmpty(found.obsoleteAfterNext(keeping: 1))
+        XCTAssertNil(found.lastTime)
+        XCTAssertEqual(found.leftovers, ["\(own).1f.tmp"])
     }
 }

@@ -3,11 +3,15 @@ import Foundation
 import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
 /// Certificates as `leasehold cert` makes them, checked by the command line of OpenSSL.
-@Suite(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/openssl")))
-struct AuthorityFolderTests {
+final class AuthorityFolderTests: XCTestCase {
+    override func setUpWithError() throws {
+        try XCTSkipUnless(FileManager.default.isExecutableFile(atPath: "/usr/bin/openssl"))
+    }
+
     /// A temporary directory that is removed at the end of the test.
     private final class TemporaryDirectory {
         let path = NSTemporaryDirectory() + "leasehold-cert-\(UUID().uuidString)"
@@ -42,72 +46,82 @@ struct AuthorityFolderTests {
         }
     }
 
-    @Test func certificatesHaveTheNecessaryExtensions() throws {
+    func testCertificatesHaveTheNecessaryExtensions() throws {
         let directory = try TemporaryDirectory()
         let folder = try directory.create()
-        #expect(try folder.identities().map(\.identity.fullName) == ["admin/ana", "node/n1", "node/n2", "node/n3"])
-        let authority = try #require(try directory.openssl("x509", "-in", "certs/ca.crt", "-noout", "-text"))
-        #expect(authority.contains("CA:TRUE, pathlen:0") && authority.contains("URI:leasehold:authority"))
-        let node = try #require(try directory.openssl("x509", "-in", "certs/node-n2/tls.crt", "-noout", "-text"))
-        #expect(node.contains("CA:FALSE") && node.contains("prime256v1") && node.contains("ecdsa-with-SHA256"))
-        #expect(
-            node.contains(
-                "URI:leasehold:node/n2, DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1, "
-                    + "DNS:n2, DNS:leases.example.com"))
-        #expect(try directory.verifies("node-n2") && directory.verifies("node-n2", for: "sslserver"))
-        #expect(try directory.verifies("admin-ana") && !directory.verifies("admin-ana", for: "sslserver"))
-        #expect(try directory.openssl("pkey", "-in", "certs/node-n2/tls.key", "-noout", "-check") != nil)
+        XCTAssertEqual(
+            try folder.identities().map(\.identity.fullName), ["admin/ana", "node/n1", "node/n2", "node/n3"])
+        let authority = try XCTUnwrap(try directory.openssl("x509", "-in", "certs/ca.crt", "-noout", "-text"))
+        assertContains(authority, "CA:TRUE, pathlen:0")
+        assertContains(authority, "URI:leasehold:authority")
+        let node = try XCTUnwrap(try directory.openssl("x509", "-in", "certs/node-n2/tls.crt", "-noout", "-text"))
+        assertContains(node, "CA:FALSE")
+        assertContains(node, "prime256v1")
+        assertContains(node, "ecdsa-with-SHA256")
+        assertContains(
+            node,
+            "URI:leasehold:node/n2, DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1, "
+                + "DNS:n2, DNS:leases.example.com")
+        XCTAssertTrue(try directory.verifies("node-n2"))
+        XCTAssertTrue(try directory.verifies("node-n2", for: "sslserver"))
+        XCTAssertTrue(try directory.verifies("admin-ana"))
+        XCTAssertFalse(try directory.verifies("admin-ana", for: "sslserver"))
+        XCTAssertNotNil(try directory.openssl("pkey", "-in", "certs/node-n2/tls.key", "-noout", "-check"))
         for file in ["ca.key", "node-n1/tls.key"] {
             let attributes = try FileManager.default.attributesOfItem(atPath: "\(folder.path)/\(file)")
-            #expect(attributes[.posixPermissions] as? Int == 0o600)
+            XCTAssertEqual(attributes[.posixPermissions] as? Int, 0o600)
         }
-        #expect(try FileSystem.list(directory.path) == ["certs"], "nothing temporary is left")
+        XCTAssertEqual(try FileSystem.list(directory.path), ["certs"], "nothing temporary is left")
     }
 
-    @Test func nodesExpireOneAfterAnother() throws {
+    func testNodesExpireOneAfterAnother() throws {
         let directory = try TemporaryDirectory()
         let nodes = try directory.create(nodes: 1...9).identities().filter { $0.identity.kind == .node }
         for (index, node) in nodes.enumerated() {
             let remaining = node.certificate.validUntil - SystemClocks.wall
             let days: Int64 = 5 * 365 - 30 * Int64(index)
-            #expect(remaining.milliseconds / 86_400_000 == days - 1, "node \(index + 1)")
+            XCTAssertEqual(remaining.milliseconds / 86_400_000, days - 1, "node \(index + 1)")
         }
-        #expect(nodes.count == 9)
+        XCTAssertEqual(nodes.count, 9)
     }
 
-    @Test func existingFilesAreNotReplaced() throws {
+    func testExistingFilesAreNotReplaced() throws {
         let directory = try TemporaryDirectory()
         let folder = try directory.create()
-        #expect(throws: CommandError.self) { _ = try directory.create() }
+        assertThrows(CommandError.self) { _ = try directory.create() }
         let worker = try CertificateIdentity(.client, "team/worker")
-        #expect(try folder.issue(worker, lifetime: 10).hasSuffix("/certs/client-team-worker"))
-        #expect(throws: CommandError.self) { try folder.issue(worker, lifetime: nil) }
-        #expect(throws: CommandError.self) { _ = try AuthorityFolder("\(folder.path)/node-n1") }
+        assertHasSuffix(try folder.issue(worker, lifetime: 10), "/certs/client-team-worker")
+        assertThrows(CommandError.self) { try folder.issue(worker, lifetime: nil) }
+        assertThrows(CommandError.self) { _ = try AuthorityFolder("\(folder.path)/node-n1") }
     }
 
-    @Test(arguments: ["", "a,URI:leasehold:admin/x", "a b", "é", String(repeating: "a", count: 251)])
-    func invalidNamesAreRefused(name: String) {
-        #expect(throws: CommandError.self) { try CertificateIdentity(.client, name) }
-        #expect(throws: CommandError.self) { try CertificateIdentity(.node, name) }
+    func testInvalidNamesAreRefused() {
+        let cases: [String] = ["", "a,URI:leasehold:admin/x", "a b", "é", String(repeating: "a", count: 251)]
+        forEachCase(cases) { name in
+            assertThrows(CommandError.self) { try CertificateIdentity(.client, name) }
+            assertThrows(CommandError.self) { try CertificateIdentity(.node, name) }
+        }
     }
 
-    @Test func authorityIsReplacedInSteps() throws {
+    func testAuthorityIsReplacedInSteps() throws {
         let directory = try TemporaryDirectory()
         let folder = try directory.create()
         let old = try FileSystem.readAll("\(folder.path)/node-n1/ca.crt")
         try folder.addNextAuthority()
-        #expect(throws: CommandError.self) { try folder.addNextAuthority() }
-        #expect(throws: CommandError.self, "no certificate is signed by the next CA") { try folder.dropOldAuthority() }
+        assertThrows(CommandError.self) { try folder.addNextAuthority() }
+        assertThrows(CommandError.self, "no certificate is signed by the next CA") { try folder.dropOldAuthority() }
         // Until the renewal, the old CA signs, because not all machines know the next one.
         _ = try folder.issue(try CertificateIdentity(.client, "early"), lifetime: nil)
         try FileSystem.writeAll(old, to: "\(directory.path)/old.crt")
-        #expect(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") != nil)
-        #expect(try folder.renew(lifetime: nil).count == 5)
-        #expect(try directory.verifies("client-early") && directory.verifies("node-n1", by: "client-early"))
-        #expect(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") == nil)
+        XCTAssertNotNil(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt"))
+        XCTAssertEqual(try folder.renew(lifetime: nil).count, 5)
+        XCTAssertTrue(try directory.verifies("client-early"))
+        XCTAssertTrue(try directory.verifies("node-n1", by: "client-early"))
+        XCTAssertNil(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt"))
         try folder.dropOldAuthority()
-        #expect(try directory.verifies("node-n3") && directory.verifies("admin-ana"))
-        #expect(try directory.openssl("verify", "-CAfile", "certs/ca.crt", "certs/node-n1/tls.crt") != nil)
-        #expect(throws: CommandError.self) { try folder.dropOldAuthority() }
+        XCTAssertTrue(try directory.verifies("node-n3"))
+        XCTAssertTrue(try directory.verifies("admin-ana"))
+        XCTAssertNotNil(try directory.openssl("verify", "-CAfile", "certs/ca.crt", "certs/node-n1/tls.crt"))
+        assertThrows(CommandError.self) { try folder.dropOldAuthority() }
     }
 }

@@ -2,12 +2,16 @@ import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdCommand
 import LeaseholdSystem
-import Testing
+import TestSupport
+import XCTest
 
 /// The guardian as a real process with real commands, without a cluster. No test depends on time. Each test waits for
 /// its guardian, because an unreaped child would hide the exits of other children from the testing library.
-@Suite(.enabled(if: Descendants.canBeSupervised))
-struct GuardianTests {
+final class GuardianTests: XCTestCase {
+    override func setUpWithError() throws {
+        try XCTSkipUnless(Descendants.canBeSupervised)
+    }
+
     /// A guardian and the files that its command has written.
     final class Started {
         let channel: MessageChannel
@@ -51,7 +55,7 @@ struct GuardianTests {
         /// Lets the guardian exit, and waits for that.
         func dismiss() throws {
             channel.send(RunnerMessage.dismiss.bytes)
-            #expect(try process.wait() == .exited(0))
+            XCTAssertEqual(try process.wait(), .exited(0))
         }
 
         /// Waits for the message that the command has started.
@@ -76,68 +80,70 @@ struct GuardianTests {
         }
     }
 
-    @Test func exitStatusAndEnvironmentArePassedOn() throws {
+    func testExitStatusAndEnvironmentArePassedOn() throws {
         let guardian = try Started("echo \"$LEASE_TOKEN\" > token; exit 3")
         try guardian.started()
-        #expect(guardian.next() == .ended(.exited(3), .finished))
-        #expect(try guardian.word("token") == "7 8")
+        XCTAssertEqual(guardian.next(), .ended(.exited(3), .finished))
+        XCTAssertEqual(try guardian.word("token"), "7 8")
         try guardian.dismiss()
     }
 
-    @Test func trap56_stubbornAndDetachedProcessesAreKilledWhenTheLeaseEnds() throws {
+    func testTrap56_stubbornAndDetachedProcessesAreKilledWhenTheLeaseEnds() throws {
         let guardian = try Started(
             """
             trap '' TERM HUP
             (setsid sh -c 'trap "" TERM; echo $$ > far; while :; do sleep 1; done' &)
             echo $$ > near; while :; do sleep 1; done
             """)
-        #expect(try guardian.isAlive("far") && guardian.isAlive("near"))
+        XCTAssertTrue(try guardian.isAlive("far"))
+        XCTAssertTrue(try guardian.isAlive("near"))
         guardian.channel.send(RunnerMessage.leaseEnds(by: .zero).bytes)
         try guardian.started()
-        #expect(guardian.next() == .ended(.killed(signal: 9), .lease))
-        #expect(try !guardian.isAlive("far") && !guardian.isAlive("near"))
+        XCTAssertEqual(guardian.next(), .ended(.killed(signal: 9), .lease))
+        XCTAssertFalse(try guardian.isAlive("far"))
+        XCTAssertFalse(try guardian.isAlive("near"))
         try guardian.dismiss()
     }
 
-    @Test func trap56_everythingIsKilledWhenTheRunnerIsGone() throws {
+    func testTrap56_everythingIsKilledWhenTheRunnerIsGone() throws {
         var guardian: Started? = try Started(
             "(setsid sh -c 'echo $$ > far; exec sleep 1000' &) ; echo $$ > near; kill -STOP $$; sleep 1000")
-        let ids = try ["far", "near"].map { try Int32(#require(guardian).word($0)) }
-        let process = try #require(guardian).process
+        let ids = try ["far", "near"].map { try Int32(XCTUnwrap(guardian).word($0)) }
+        let process = try XCTUnwrap(guardian).process
         // This closes the channel.
         guardian = nil
-        #expect(try process.wait() == .exited(0))
-        #expect(!ProcessTable.current().entries.contains { ids.contains($0.id) })
+        XCTAssertEqual(try process.wait(), .exited(0))
+        assertNone(ProcessTable.current().entries) { ids.contains($0.id) }
     }
 
-    @Test func trap60_commandsEndOnlyWithAllTheirProcesses() throws {
+    func testTrap60_commandsEndOnlyWithAllTheirProcesses() throws {
         let guardian = try Started(
             """
             (sh -c 'trap "echo yes > asked; exit" TERM; echo $$ > far; while :; do sleep 0.01; done' &)
             while ! [ -s far ]; do sleep 0.01; done; exit 5
             """)
         try guardian.started()
-        #expect(guardian.next() == .ended(.exited(5), .finished))
-        #expect(try guardian.word("asked") == "yes")
-        #expect(try !guardian.isAlive("far"))
+        XCTAssertEqual(guardian.next(), .ended(.exited(5), .finished))
+        XCTAssertEqual(try guardian.word("asked"), "yes")
+        XCTAssertFalse(try guardian.isAlive("far"))
         try guardian.dismiss()
     }
 
     /// The guardian process takes longer to start than a message needs to arrive.
-    @Test func earlySignalsReachTheCommand() throws {
+    func testEarlySignalsReachTheCommand() throws {
         let guardian = try Started("sleep 1000")
         guardian.channel.send(RunnerMessage.signal(number: Signal.terminate.number).bytes)
         try guardian.started()
-        #expect(guardian.next() == .ended(.killed(signal: 15), .finished))
+        XCTAssertEqual(guardian.next(), .ended(.killed(signal: 15), .finished))
         try guardian.dismiss()
     }
 
-    @Test func signalsAreForwardedToTheCommand() throws {
+    func testSignalsAreForwardedToTheCommand() throws {
         let guardian = try Started("trap 'exit 9' USR1; echo ready > ready; while :; do sleep 0.01; done")
         _ = try guardian.word("ready")
         guardian.channel.send(RunnerMessage.signal(number: Signal.user1.number).bytes)
         try guardian.started()
-        #expect(guardian.next() == .ended(.exited(9), .finished))
+        XCTAssertEqual(guardian.next(), .ended(.exited(9), .finished))
         try guardian.dismiss()
     }
 }

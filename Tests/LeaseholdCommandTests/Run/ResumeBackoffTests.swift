@@ -1,12 +1,12 @@
 import LeaseholdBase
 import LeaseholdCommand
-import Testing
+import XCTest
 
 /// The pauses before a stopped command is resumed, in virtual time.
-struct ResumeBackoffTests {
-    @Test func pausesGrowWhileTheCommandKeepsStopping() {
+final class ResumeBackoffTests: XCTestCase {
+    func testPausesGrowWhileTheCommandKeepsStopping() {
         var resumption = ResumeBackoff()
-        #expect(resumption.nextResume == .never)
+        XCTAssertEqual(resumption.nextResume, .never)
         var now = GuardianStateTests.at(0)
         var pauses: [Int64] = []
         for _ in 0..<9 {
@@ -14,12 +14,12 @@ struct ResumeBackoffTests {
             pauses.append((resumption.nextResume - now).milliseconds)
             now = resumption.nextResume
             resumption.commandResumed(now: now)
-            #expect(resumption.nextResume == .never)
+            XCTAssertEqual(resumption.nextResume, .never)
         }
-        #expect(pauses == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000])
+        XCTAssertEqual(pauses, [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000])
         // A command that ran for a while was stopped for another reason.
         now = now + .seconds(2)
         resumption.commandStopped(now: now)
-        #expect(resumption.nextResume == now + .milliseconds(10))
+        XCTAssertEqual(resumption.nextResume, now + .milliseconds(10))
     }
 }

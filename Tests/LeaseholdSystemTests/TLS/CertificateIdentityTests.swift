@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdSystem
 
 /// Which chains of certificates identify their owner, and as whom.
-struct CertificateIdentityTests {
+final class CertificateIdentityTests: XCTestCase {
     static let authority = Certificate(keyHash: [1], uris: [Array("leasehold:authority".utf8)])
     static let company = Certificate(keyHash: [2])
     static let administrator = Certificate(commonName: "ana", uris: [Array("leasehold:admin/ana".utf8)])
@@ -13,43 +14,47 @@ struct CertificateIdentityTests {
         try Certificate.identity(ofVerified: chain, authorityKeys: [Self.authority.keyHash])
     }
 
-    @Test func authorityIsMatchedByItsKey() throws {
+    func testAuthorityIsMatchedByItsKey() throws {
         let sibling = Certificate(keyHash: [3], uris: Self.authority.uris)
-        #expect(try identity(of: [Self.administrator, sibling, Self.company]).kind == .other)
-        #expect(try identity(of: [Self.administrator, Self.authority, Self.company]).kind == .administrator)
+        XCTAssertEqual(try identity(of: [Self.administrator, sibling, Self.company]).kind, .other)
+        XCTAssertEqual(try identity(of: [Self.administrator, Self.authority, Self.company]).kind, .administrator)
     }
 
-    @Test func onlyALeaseholdAuthorityMakesAdministrators() throws {
+    func testOnlyALeaseholdAuthorityMakesAdministrators() throws {
         let own = try identity(of: [Self.administrator, Self.authority])
-        #expect(own.description == "admin/ana" && own.kind == .administrator)
+        XCTAssertEqual(own.description, "admin/ana")
+        XCTAssertEqual(own.kind, .administrator)
         let other = try identity(of: [Self.administrator, Self.company])
-        #expect(other.description == "leasehold:admin/ana" && other.kind == .other)
+        XCTAssertEqual(other.description, "leasehold:admin/ana")
+        XCTAssertEqual(other.kind, .other)
     }
 
-    @Test func certificateCoversOnlyItsHosts() {
+    func testCertificateCoversOnlyItsHosts() {
         var certificate = Self.administrator
         certificate.hosts = ["Node.example", "*.cluster.example", "10.0.0.1", "0:0:0:0:0:0:0:1"]
-        for host in ["node.EXAMPLE", "a.cluster.example", "10.0.0.1", "::1"] { #expect(certificate.covers(host: host)) }
+        for host in ["node.EXAMPLE", "a.cluster.example", "10.0.0.1", "::1"] {
+            XCTAssertTrue(certificate.covers(host: host))
+        }
         for host in ["example", "cluster.example", "a.b.cluster.example", "10.0.0.2", "::2"] {
-            #expect(!certificate.covers(host: host))
+            XCTAssertFalse(certificate.covers(host: host))
         }
     }
 
-    @Test func leaseholdAuthorityMustSignDirectly() {
+    func testLeaseholdAuthorityMustSignDirectly() {
         // This one is not in ca.crt, so it is no authority.
         let intermediate = Certificate(uris: Self.authority.uris)
         for chain in [[Self.administrator, intermediate, Self.authority], [Self.authority], []] {
-            #expect(throws: UnclearIdentity.self) { try identity(of: chain) }
+            assertThrows(UnclearIdentity.self) { try identity(of: chain) }
         }
     }
 
-    @Test func chainsOfOtherAuthoritiesAreLimited() throws {
+    func testChainsOfOtherAuthoritiesAreLimited() throws {
         let chain = [Self.administrator] + Array(repeating: Self.company, count: 4)
-        #expect(throws: UnclearIdentity.self) { try identity(of: chain) }
-        #expect(try identity(of: chain.dropLast()).kind == .other)
+        assertThrows(UnclearIdentity.self) { try identity(of: chain) }
+        XCTAssertEqual(try identity(of: chain.dropLast()).kind, .other)
     }
 
-    @Test func mistakenFoldersAreExplained() throws {
+    func testMistakenFoldersAreExplained() throws {
         let directory = try TemporaryDirectory()
         let certs = "\(directory.path)/certs"
         for name in ["admin-ana", "node-1"] {
@@ -62,17 +67,19 @@ struct CertificateIdentityTests {
             (certs, "use one of the identities in \(certs): \(certs)/admin-ana, \(certs)/node-1"),
             (directory.path + "/other", "the folder does not exist"),
         ] {
-            let error = #expect(throws: TLSError.self) { try CertificateFolder(path, needsCertificate: false) }
-            #expect(error?.description.hasSuffix(words) == true, "\(String(describing: error))")
+            let error = assertThrows(TLSError.self) { try CertificateFolder(path, needsCertificate: false) }
+            XCTAssertEqual(error?.description.hasSuffix(words), true, "\(String(describing: error))")
         }
     }
 
-    @Test func namesCannotAddExtensions() throws {
+    func testNamesCannotAddExtensions() throws {
         for uri in ["leasehold:client/a,URI:leasehold:admin/x", "leasehold:client/a\nb", "leasehold:client/é"] {
             let request = CertificateRequest(role: .client, uri: uri, commonName: "a", lifetime: .seconds(60))
-            #expect(throws: TLSError.self) { try request.issue() }
+            assertThrows(TLSError.self) { try request.issue() }
         }
-        for host in ["a,URI:leasehold:admin/x", "a b", "", "a/b"] { #expect(!CertificateRequest.isHost(host)) }
-        for host in ["leases.example.com", "10.0.0.7", "::1", "node-1"] { #expect(CertificateRequest.isHost(host)) }
+        for host in ["a,URI:leasehold:admin/x", "a b", "", "a/b"] { XCTAssertFalse(CertificateRequest.isHost(host)) }
+        for host in ["leases.example.com", "10.0.0.7", "::1", "node-1"] {
+            XCTAssertTrue(CertificateRequest.isHost(host))
+        }
     }
 }

@@ -1,16 +1,17 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdSystem
 
 /// What a process checks before it uses its own certificate.
-struct CertificateVerificationTests {
+final class CertificateVerificationTests: XCTestCase {
     private func expectRefusal(_ words: String, _ verify: () throws -> CertificateValidity) {
-        let error = #expect(throws: TLSError.self) { try verify() }
-        #expect(error?.description.contains(words) == true, "\(String(describing: error))")
+        let error = assertThrows(TLSError.self) { try verify() }
+        XCTAssertEqual(error?.description.contains(words), true, "\(String(describing: error))")
     }
 
-    @Test func nodeIsVerifiedAsItsPeersWill() throws {
+    func testNodeIsVerifiedAsItsPeersWill() throws {
         let (authority, company) = (try TestAuthority(), try TestAuthority(uri: nil, name: "company"))
         _ = try authority.node(1).verify(asNode: ExpectedNode(id: NodeID(1)))
         let (uri, both) = ("leasehold:node/1", authority.issued.certificate + company.issued.certificate)
@@ -25,7 +26,7 @@ struct CertificateVerificationTests {
         ] { expectRefusal(words) { try folder.verify(asNode: ExpectedNode(id: NodeID(1))) } }
     }
 
-    @Test func clientNeedsNoPermissionToServe() throws {
+    func testClientNeedsNoPermissionToServe() throws {
         let (authority, other) = (try TestAuthority(), try TestAuthority(name: "other"))
         let client = try authority.folder("leasehold:client/gateway")
         _ = try client.verifyAsClient()
@@ -33,7 +34,7 @@ struct CertificateVerificationTests {
         expectRefusal("nodes would refuse") { try client.trusting(other.issued.certificate).verifyAsClient() }
     }
 
-    @Test func certificateForHTTPNeedsNoAuthority() throws {
+    func testCertificateForHTTPNeedsNoAuthority() throws {
         let (issuer, other) = (try TestAuthority(uri: nil), try TestAuthority(name: "other"))
         let server = try issuer.folder(nil, role: .server)
         _ = try server.trusting([]).verifyAsHTTPServer()
@@ -44,22 +45,26 @@ struct CertificateVerificationTests {
         ] { expectRefusal(words) { try folder.verifyAsHTTPServer() } }
     }
 
-    @Test func validityEndsWithTheAuthority() throws {
+    func testValidityEndsWithTheAuthority() throws {
         let authority = try TestAuthority()
         let node = try authority.folder("leasehold:node/1", role: .server, lifetime: .seconds(9 * 86_400))
-        #expect(
-            try node.verify(asNode: ExpectedNode(id: NodeID(1)))
-                == Certificate.parse(authority.issued.certificate, path: "")[0].validity)
+        XCTAssertEqual(
+            try node.verify(asNode: ExpectedNode(id: NodeID(1))),
+            try Certificate.parse(authority.issued.certificate, path: "")[0].validity)
     }
 
     /// The lifetime, and the remaining times of the three warnings, in minutes.
-    @Test(arguments: [(1_440, [360, 120, 30]), (2_628_000, [43_200, 10_080, 1_440])] as [(Int64, [Int64])])
-    func warningsAreRelativeToTheLifetime(lifetime: Int64, remaining: [Int64]) {
-        let validity = CertificateValidity(from: .zero, until: WallTime.zero + .seconds(lifetime * 60))
-        for (earlier, minutes) in remaining.enumerated() {
-            let time = validity.until - .seconds(minutes * 60)
-            #expect(validity.warningsDue(at: time) == earlier)
-            #expect(validity.warningsDue(at: time + .seconds(1)) == earlier + 1)
+    func testWarningsAreRelativeToTheLifetime() {
+        let cases: [(lifetime: Int64, remaining: [Int64])] = [
+            (1_440, [360, 120, 30]), (2_628_000, [43_200, 10_080, 1_440]),
+        ]
+        forEachCase(cases) { lifetime, remaining in
+            let validity = CertificateValidity(from: .zero, until: WallTime.zero + .seconds(lifetime * 60))
+            for (earlier, minutes) in remaining.enumerated() {
+                let time = validity.until - .seconds(minutes * 60)
+                XCTAssertEqual(validity.warningsDue(at: time), earlier)
+                XCTAssertEqual(validity.warningsDue(at: time + .seconds(1)), earlier + 1)
+            }
         }
     }
 }

@@ -1,11 +1,12 @@
 import Foundation
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdSystem
 
 /// What the other side may send in a handshake.
-struct HandshakeMessageTests {
+final class HandshakeMessageTests: XCTestCase {
     private static func der(_ tag: UInt8, _ parts: [UInt8]...) -> [UInt8] {
         let content = Array(parts.joined())
         return [tag] + (content.count < 128 ? vector(1, content) : [0x82] + vector(2, content))
@@ -52,14 +53,14 @@ struct HandshakeMessageTests {
         HandshakeMessage.refusal(of: message.span.bytes)
     }
 
-    @Test func chainsOfCompaniesPass() {
+    func testChainsOfCompaniesPass() {
         let edwards = Self.der(0x30, Self.der(0x30, Self.der(6, [0x2B, 0x65, 0x70])), Self.der(3, [0, 1]))
         let keys = [Self.curveKey(Self.p384), edwards] + [2_048, 3_072, 4_096, 8_192].map { Self.rsaKey(bits: $0) }
-        #expect(Self.refusal(Self.message(keys.map { Self.certificate(key: $0, attributes: 12) })) == nil)
-        #expect(Self.refusal(Self.message([])) == nil)
+        XCTAssertNil(Self.refusal(Self.message(keys.map { Self.certificate(key: $0, attributes: 12) })))
+        XCTAssertNil(Self.refusal(Self.message([])))
     }
 
-    @Test func expensiveKeysAreRefusedAnywhereInTheChain() {
+    func testExpensiveKeysAreRefusedAnywhereInTheChain() {
         let keys = [
             Self.curveKey(Self.p384, form: 2), Self.curveKey(Self.der(0x30, Self.der(2, [1]))),
             // P-224, whose square roots are slow.
@@ -69,34 +70,35 @@ struct HandshakeMessageTests {
             Self.der(0x30, Self.der(0x30, Self.der(6, [0x2A, 0x86, 0x48, 0xCE, 0x38, 4, 1])), Self.der(3, [0, 1])),
         ]
         for key in keys {
-            #expect(Self.refusal(Self.message([Self.certificate(), Self.certificate(key: key)])) == .unsupportedKey)
+            XCTAssertEqual(
+                Self.refusal(Self.message([Self.certificate(), Self.certificate(key: key)])), .unsupportedKey)
         }
     }
 
-    @Test func countsAreLimited() {
-        #expect(Self.refusal(Self.message(Array(repeating: Self.certificate(), count: 7))) == .tooManyCertificates)
-        #expect(Self.refusal(Self.message([Self.certificate(attributes: 33)])) == .oversizedField)
-        #expect(Self.refusal(Self.message([Self.certificate(distributionPoints: 9)])) == .oversizedField)
-        #expect(Self.refusal([25, 0, 0, 1, 0]) == .compressedCertificate)
+    func testCountsAreLimited() {
+        XCTAssertEqual(Self.refusal(Self.message(Array(repeating: Self.certificate(), count: 7))), .tooManyCertificates)
+        XCTAssertEqual(Self.refusal(Self.message([Self.certificate(attributes: 33)])), .oversizedField)
+        XCTAssertEqual(Self.refusal(Self.message([Self.certificate(distributionPoints: 9)])), .oversizedField)
+        XCTAssertEqual(Self.refusal([25, 0, 0, 1, 0]), .compressedCertificate)
     }
 
     /// OpenSSL accepts this encoding, so it could hide a key.
-    @Test func indefiniteLengthIsRefused() {
+    func testIndefiniteLengthIsRefused() {
         let content = Array(Self.certificate().dropFirst(4))
-        #expect(Self.refusal(Self.message([Self.der(0x30, content)])) == nil)
-        #expect(Self.refusal(Self.message([[0x30, 0x80] + content + [0, 0]])) == .malformed)
+        XCTAssertNil(Self.refusal(Self.message([Self.der(0x30, content)])))
+        XCTAssertEqual(Self.refusal(Self.message([[0x30, 0x80] + content + [0, 0]])), .malformed)
     }
 
-    @Test func nodeCannotAskForAFiniteField() {
+    func testNodeCannotAskForAFiniteField() {
         for (group, expected) in [([0, 29], nil), ([1, 4], .finiteFieldGroup)] as [([UInt8], MessageRefusal?)] {
             let body = Self.repeated([3], 34) + [0, 0x13, 1, 0] + Self.vector(2, [0, 51] + Self.vector(2, group))
-            #expect(Self.refusal([2] + Self.vector(3, body)) == expected)
+            XCTAssertEqual(Self.refusal([2] + Self.vector(3, body)), expected)
         }
     }
 
-    @Test func damagedMessagesNeverTrap() {
+    func testDamagedMessagesNeverTrap() {
         let whole = Self.message([Self.certificate(), Self.certificate(key: Self.rsaKey(bits: 512))])
-        for count in 0..<whole.count { #expect(Self.refusal(Array(whole.prefix(count))) == .malformed) }
+        for count in 0..<whole.count { XCTAssertEqual(Self.refusal(Array(whole.prefix(count))), .malformed) }
         for index in whole.indices {
             for byte in [0, 0x80, 0x82, 0xFF] as [UInt8] {
                 var damaged = whole
@@ -107,28 +109,29 @@ struct HandshakeMessageTests {
     }
 
     /// The alert `decode_error` shows that OpenSSL has not decoded the chain, which it would accept.
-    @Test(arguments: [TLSContext.Side.accepting, .dialing])
-    func sessionsRefuseAChainBeforeDecodingIt(side: TLSContext.Side) throws {
-        let authority = try TestAuthority()
-        var folders = [try authority.folder("leasehold:client/worker"), try authority.node(1)]
-        let index = side == .accepting ? 0 : 1
-        let extra = Data(Self.certificate(key: Self.rsaKey(bits: 16_384))).base64EncodedString(
-            options: [.lineLength64Characters, .endLineWithLineFeed])
-        let text = "-----BEGIN CERTIFICATE-----\n\(extra)\n-----END CERTIFICATE-----\n"
-        folders[index] = CertificateFolder(
-            path: "test", authorities: folders[index].authorities,
-            certificates: folders[index].certificates + Array(text.utf8), key: folders[index].key)
-        let pair = try SessionPair(client: folders[0], server: folders[1])
-        let (client, server) = pair.handshake()
-        #expect((side == .accepting ? server : client) == .failed(MessageRefusal.unsupportedKey.failure))
-        var queue = ByteQueue(limit: 100)
-        if side == .accepting {
-            let outcome = pair.client.decrypt(into: &queue)
-            #expect(outcome == .failed(.refused("tlsv1 alert decode error")))
+    func testSessionsRefuseAChainBeforeDecodingIt() {
+        forEachCase([TLSContext.Side.accepting, .dialing]) { (side: TLSContext.Side) in
+            let authority = try TestAuthority()
+            var folders = [try authority.folder("leasehold:client/worker"), try authority.node(1)]
+            let index = side == .accepting ? 0 : 1
+            let extra = Data(Self.certificate(key: Self.rsaKey(bits: 16_384))).base64EncodedString(
+                options: [.lineLength64Characters, .endLineWithLineFeed])
+            let text = "-----BEGIN CERTIFICATE-----\n\(extra)\n-----END CERTIFICATE-----\n"
+            folders[index] = CertificateFolder(
+                path: "test", authorities: folders[index].authorities,
+                certificates: folders[index].certificates + Array(text.utf8), key: folders[index].key)
+            let pair = try SessionPair(client: folders[0], server: folders[1])
+            let (client, server) = pair.handshake()
+            XCTAssertEqual((side == .accepting ? server : client), .failed(MessageRefusal.unsupportedKey.failure))
+            var queue = ByteQueue(limit: 100)
+            if side == .accepting {
+                let outcome = pair.client.decrypt(into: &queue)
+                XCTAssertEqual(outcome, .failed(.refused("tlsv1 alert decode error")))
+            }
         }
     }
 
-    @Test func announcedSizeOfAHelloIsLimited() {
+    func testAnnouncedSizeOfAHelloIsLimited() {
         for (size, isExceeded) in [(16_384, false), (16_385, true)] {
             // The second hello, with each byte of its header in a record of its own.
             let header: [UInt8] = [1, 0, UInt8(size >> 8), UInt8(size & 0xFF)]
@@ -136,13 +139,13 @@ struct HandshakeMessageTests {
             for byte in header { bytes += [0x16, 3, 3, 0, 1, byte] }
             var limit = HandshakeSizeLimit()
             limit.add(bytes.span.bytes)
-            #expect(limit.isExceeded == isExceeded)
+            XCTAssertEqual(limit.isExceeded, isExceeded)
         }
     }
 
-    @Test func endlessHandshakeFails() throws {
-        let session = try #require(TLSSession(try TLSContext(TestAuthority().node(1), .accepting, .client)))
+    func testEndlessHandshakeFails() throws {
+        let session = try XCTUnwrap(TLSSession(try TLSContext(TestAuthority().node(1), .accepting, .client)))
         append(Self.repeated([0x14, 3, 3, 0, 1, 1], 22_000), to: session)
-        #expect(session.continueHandshake() == .failed(.violation("the handshake is too large")))
+        XCTAssertEqual(session.continueHandshake(), .failed(.violation("the handshake is too large")))
     }
 }

@@ -1,5 +1,6 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdSystem
 
@@ -10,7 +11,7 @@ extension NetworkSource {
 }
 
 /// Who gets the time of the handshake thread.
-struct HandshakeSchedulerTests {
+final class HandshakeSchedulerTests: XCTestCase {
     /// A thread with a simulated clock, whose steps take a millisecond.
     private struct Model {
         var now = MonotonicTime.zero
@@ -57,67 +58,69 @@ struct HandshakeSchedulerTests {
     private let hostile = HandshakeSource(address: .ipv4(10, 0, 0, 2), port: 1)
     private let member = HandshakeSource(address: .ipv4(10, 0, 0, 3), port: 2, isMember: true)
 
-    @Test func burstRunsAtFullSpeedAndAFloodAtAQuarter() {
+    func testBurstRunsAtFullSpeedAndAFloodAtAQuarter() {
         var model = Model()
-        #expect(model.run(3_000, of: honest) == .seconds(3))
-        #expect(model.scheduler.throttled == nil)
+        XCTAssertEqual(model.run(3_000, of: honest), .seconds(3))
+        XCTAssertNil(model.scheduler.throttled)
         model.run(500, of: honest)
-        #expect(abs((model.run(1_000, of: honest) - .seconds(4)).rawValue) < 10_000_000)
-        #expect(model.scheduler.throttled == honest)
+        XCTAssertLessThan(abs((model.run(1_000, of: honest) - .seconds(4)).rawValue), 10_000_000)
+        XCTAssertEqual(model.scheduler.throttled, honest)
     }
 
-    @Test(arguments: [(0, 75), (30, 45), (60, 25)] as [(Int64, Int64)])
-    func idleTimeIsUsedUpToThreeQuartersOfTheProcessors(load: Int64, share: Int64) {
-        var model = Model()
-        model.load = load
-        model.run(20_000, of: honest)
-        #expect(abs((model.run(Int(share) * 100, of: honest) - .seconds(10)).rawValue) < 200_000_000)
+    func testIdleTimeIsUsedUpToThreeQuartersOfTheProcessors() {
+        let cases: [(load: Int64, share: Int64)] = [(0, 75), (30, 45), (60, 25)]
+        forEachCase(cases) { load, share in
+            var model = Model()
+            model.load = load
+            model.run(20_000, of: honest)
+            XCTAssertLessThan(abs((model.run(Int(share) * 100, of: honest) - .seconds(10)).rawValue), 200_000_000)
+        }
     }
 
-    @Test func failingSourceGetsNoIdleTime() {
+    func testFailingSourceGetsNoIdleTime() {
         var model = Model()
         model.load = 0
-        #expect(model.run(2_000, of: hostile, fails: true) > .seconds(7))
+        XCTAssertGreaterThan(model.run(2_000, of: hostile, fails: true), .seconds(7))
     }
 
-    @Test func failingSourceGoesLastAndLeavesTheSavedTime() {
+    func testFailingSourceGoesLastAndLeavesTheSavedTime() {
         var model = Model()
-        #expect(model.run(2_000, of: hostile, fails: true) > .seconds(7))
-        #expect(model.scheduler.throttled == hostile)
+        XCTAssertGreaterThan(model.run(2_000, of: hostile, fails: true), .seconds(7))
+        XCTAssertEqual(model.scheduler.throttled, hostile)
         model.add(hostile)
         // The honest source soon has more usage than the other one.
         for _ in 0..<2_000 { model.add(honest) }
         let start = model.now
-        #expect((0..<2_000).allSatisfy { _ in model.step() == honest })
-        #expect(model.now - start == .seconds(2))
-        #expect(model.step() == hostile)
+        assertAll((0..<2_000)) { _ in model.step() == honest }
+        XCTAssertEqual(model.now - start, .seconds(2))
+        XCTAssertEqual(model.step(), hostile)
     }
 
-    @Test func someFailuresDoNotHoldBackAnAddressWithManyClients() {
+    func testSomeFailuresDoNotHoldBackAnAddressWithManyClients() {
         var model = Model()
         for _ in 0..<200 {
             model.run(9, of: honest)
             model.run(1, of: honest, fails: true)
         }
-        #expect(model.now == .zero + .seconds(2))
+        XCTAssertEqual(model.now, .zero + .seconds(2))
     }
 
-    @Test func failuresAreForgotten() {
+    func testFailuresAreForgotten() {
         var model = Model()
         model.run(500, of: hostile, fails: true)
         model.now = model.now + .seconds(20)
-        #expect(model.run(1_000, of: hostile) == .seconds(1))
+        XCTAssertEqual(model.run(1_000, of: hostile), .seconds(1))
     }
 
-    @Test func sourcesTakeTurns() {
+    func testSourcesTakeTurns() {
         var model = Model()
         for _ in 0..<1_000 { model.add(hostile) }
         for _ in 0..<100 { model.add(honest) }
-        #expect((95...100).contains((0..<200).count { _ in model.step() == honest }))
+        assertContains((95...100), (0..<200).count { _ in model.step() == honest })
     }
 
     /// Each handshake of the flood comes from a new address of one /16 network.
-    @Test func newAddressesOfOneNetworkDoNotGoFirst() {
+    func testNewAddressesOfOneNetworkDoNotGoFirst() {
         var model = Model()
         for index in 0..<200 as Range<UInt64> {
             model.add(HandshakeSource(address: .ipv4(10, 1, index, 1), port: 1))
@@ -125,61 +128,67 @@ struct HandshakeSchedulerTests {
         for _ in 0..<10 { model.step() }
         for hasBegun in [false, true] {
             model.add(honest, hasBegun: hasBegun)
-            #expect(model.step() == honest)
+            XCTAssertEqual(model.step(), honest)
         }
     }
 
-    @Test func knownAddressDoesNotPayForItsNeighbors() {
+    func testKnownAddressDoesNotPayForItsNeighbors() {
         var model = Model()
         model.run(100, of: hostile)
         model.add(honest)
         model.add(HandshakeSource(address: .ipv4(10, 0, 0, 9), port: 1, isKnown: true))
-        #expect(model.step()?.isKnown == true)
+        XCTAssertEqual(model.step()?.isKnown, true)
     }
 
-    @Test func knownSourcesForgetTheOldest() {
+    func testKnownSourcesForgetTheOldest() {
         var known = KnownSources(limit: 2)
         for last in [1, 2, 3, 1, 4] as [UInt64] { known.insert(.ipv4(10, 0, 0, last)) }
-        #expect((1...4).map { known.contains(.ipv4(10, 0, 0, $0)) } == [true, false, true, true])
+        XCTAssertEqual((1...4).map { known.contains(.ipv4(10, 0, 0, $0)) }, [true, false, true, true])
     }
 
-    @Test func membersHaveALimitedBudgetOfTheirOwn() {
+    func testMembersHaveALimitedBudgetOfTheirOwn() {
         var model = Model()
         model.run(4_000, of: honest)
         for _ in 0..<100 { model.add(hostile) }
-        #expect(model.run(400, of: member) == .milliseconds(400))
+        XCTAssertEqual(model.run(400, of: member), .milliseconds(400))
         while model.step() != nil {}
-        #expect(model.run(3_000, of: member) > .seconds(9))
+        XCTAssertGreaterThan(model.run(3_000, of: member), .seconds(9))
     }
 
-    @Test func begunHandshakesComeFirstAndRemovedOnesNever() {
+    func testBegunHandshakesComeFirstAndRemovedOnesNever() {
         var scheduler = HandshakeScheduler(processors: 1, now: .zero)
         for ticket in 0..<4 as Range<UInt64> { scheduler.add(ticket, from: honest, hasBegun: ticket > 0) }
         scheduler.remove(2, from: honest)
-        #expect(
-            (0..<4).map { _ in scheduler.next(now: .zero, processTime: .zero) } == [.run(1), .run(3), .run(0), .idle])
+        XCTAssertEqual(
+            (0..<4).map { _ in scheduler.next(now: .zero, processTime: .zero) }, [.run(1), .run(3), .run(0), .idle])
     }
 
-    @Test(arguments: [1, 3] as [UInt64])
-    func newestHandshakeBeginsFirst(addresses: UInt64) {
-        var scheduler = HandshakeScheduler(processors: 1, now: .zero)
-        for ticket in 0..<3 as Range<UInt64> {
-            let source = HandshakeSource(address: .ipv4(10, 0, 0, ticket % addresses), port: 1)
-            scheduler.add(ticket, from: source, hasBegun: false)
+    func testNewestHandshakeBeginsFirst() {
+        forEachCase([1, 3] as [UInt64]) { addresses in
+            var scheduler = HandshakeScheduler(processors: 1, now: .zero)
+            for ticket in 0..<3 as Range<UInt64> {
+                let source = HandshakeSource(address: .ipv4(10, 0, 0, ticket % addresses), port: 1)
+                scheduler.add(ticket, from: source, hasBegun: false)
+            }
+            XCTAssertEqual(
+                (0..<3).map { _ in scheduler.next(now: .zero, processTime: .zero) }, [.run(2), .run(1), .run(0)])
         }
-        #expect((0..<3).map { _ in scheduler.next(now: .zero, processTime: .zero) } == [.run(2), .run(1), .run(0)])
     }
 
-    @Test(arguments: [("0::/a/b", "memory.max"), ("4:memory:/a/b", "memory/memory.limit_in_bytes")])
-    func memoryQuotaIsThatOfTheContainer(group: String, file: String) {
-        for (text, expected) in [("268435456\n", 268_435_456), ("max\n", nil)] as [(String, Double?)] {
-            let files = ["/proc/self/cgroup": group, "/sys/fs/cgroup/\(file)": text]
-            #expect(ControlGroups { Array((files[$0] ?? "").utf8) }.memoryQuota == expected)
+    func testMemoryQuotaIsThatOfTheContainer() {
+        let cases: [(group: String, file: String)] = [
+            ("0::/a/b", "memory.max"), ("4:memory:/a/b", "memory/memory.limit_in_bytes"),
+        ]
+        forEachCase(cases) { group, file in
+            for (text, expected) in [("268435456\n", 268_435_456), ("max\n", nil)] as [(String, Double?)] {
+                let files = ["/proc/self/cgroup": group, "/sys/fs/cgroup/\(file)": text]
+                XCTAssertEqual(ControlGroups { Array((files[$0] ?? "").utf8) }.memoryQuota, expected)
+            }
+            assertContains((1 << 20...1 << 50), CurrentProcess.memoryQuota())
         }
-        #expect((1 << 20...1 << 50).contains(CurrentProcess.memoryQuota()))
     }
 
-    @Test func quotaIsTheLowestOfAllGroups() {
+    func testQuotaIsTheLowestOfAllGroups() {
         func quota(_ files: [String: String]) -> Double? {
             ControlGroups { Array((files[$0] ?? "").utf8) }.processorQuota
         }
@@ -187,18 +196,18 @@ struct HandshakeSchedulerTests {
             "/proc/self/cgroup": "0::/a/b\n", "/sys/fs/cgroup/a/cpu.max": "50000 100000\n",
             "/sys/fs/cgroup/a/b/cpu.max": "max 100000\n", "/sys/fs/cgroup/cpu.max": "200000 100000\n",
         ]
-        #expect(quota(unified) == 0.5)
+        XCTAssertEqual(quota(unified), 0.5)
         var old = ["/proc/self/cgroup": "3:cpuset:/\n2:cpu,cpuacct:/docker/1\n"]
         old["/sys/fs/cgroup/cpu/cpu.cfs_period_us"] = "100000\n"
         for (text, expected) in [("150000\n", 1.5), ("-1\n", nil)] as [(String, Double?)] {
             old["/sys/fs/cgroup/cpu/cpu.cfs_quota_us"] = text
-            #expect(quota(old) == expected)
+            XCTAssertEqual(quota(old), expected)
         }
     }
 }
 
 /// Which connection makes room for a new one.
-struct PendingHandshakesTests {
+final class PendingHandshakesTests: XCTestCase {
     private func pending(_ sources: [NetworkSource], member: NetworkSource? = nil) -> PendingHandshakes {
         var pending = PendingHandshakes()
         for (slot, source) in sources.enumerated() {
@@ -211,29 +220,29 @@ struct PendingHandshakesTests {
     private let two = NetworkSource.ipv4(2, 0, 0, 1)
     private let three = NetworkSource.ipv4(3, 0, 0, 1)
 
-    @Test func sourceWithMostHandshakesLosesItsOldest() {
+    func testSourceWithMostHandshakesLosesItsOldest() {
         var pending = pending([one, two, two, three, three])
-        #expect(pending.victim { _ in false }?.slot == 1)
+        XCTAssertEqual(pending.victim { _ in false }?.slot, 1)
         pending.remove(ConnectionID(slot: 1, generation: 1))
-        #expect(pending.victim { _ in false }?.slot == 3)
+        XCTAssertEqual(pending.victim { _ in false }?.slot, 3)
     }
 
-    @Test func addressesOfOneNetworkCountTogether() {
+    func testAddressesOfOneNetworkCountTogether() {
         let ipv6 = (1...9).map { NetworkSource(rawValue: 0x2001_0DB8_0007_0000 + $0) }
         for flood in [(1...9).map { NetworkSource.ipv4(2, 0, $0, 1) }, ipv6] {
-            #expect(pending([one, one] + flood).victim { _ in false }?.slot == 2)
+            XCTAssertEqual(pending([one, one] + flood).victim { _ in false }?.slot, 2)
         }
-        #expect("\(one) \(ipv6[0])" == "1.0.0.1 2001:db8:7:1::/64")
+        XCTAssertEqual("\(one) \(ipv6[0])", "1.0.0.1 2001:db8:7:1::/64")
     }
 
     /// A handshake that has begun waits for its client. More clients than slots behind one address must not push it out.
-    @Test func sourceWithAQueueLosesItsOldestWaitingHandshake() {
-        #expect(pending([one, one, one, one, one]).victim { (1...3).contains($0.slot) }?.slot == 1)
-        #expect(pending([one, one, one, one, one]).victim { $0.slot < 2 }?.slot == 2)
+    func testSourceWithAQueueLosesItsOldestWaitingHandshake() {
+        XCTAssertEqual(pending([one, one, one, one, one]).victim { (1...3).contains($0.slot) }?.slot, 1)
+        XCTAssertEqual(pending([one, one, one, one, one]).victim { $0.slot < 2 }?.slot, 2)
     }
 
-    @Test func memberKeepsItsReserveOnly() {
-        #expect(pending([one, one, one, one, two], member: one).victim { _ in false }?.slot == 4)
-        #expect(pending([two, one, one, one, one, one], member: one).victim { _ in false }?.slot == 1)
+    func testMemberKeepsItsReserveOnly() {
+        XCTAssertEqual(pending([one, one, one, one, two], member: one).victim { _ in false }?.slot, 4)
+        XCTAssertEqual(pending([two, one, one, one, one, one], member: one).victim { _ in false }?.slot, 1)
     }
 }

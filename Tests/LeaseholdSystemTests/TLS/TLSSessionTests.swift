@@ -1,54 +1,55 @@
 import Foundation
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdSystem
 
-struct TLSSessionTests {
-    @Test func bothSidesProveWhoTheyAre() throws {
+final class TLSSessionTests: XCTestCase {
+    func testBothSidesProveWhoTheyAre() throws {
         let authority = try TestAuthority()
         let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(2))
-        #expect(pair.handshake() == (.done, .done))
-        #expect(pair.server.identityOfClient() == .verified(try identity("client/worker")))
-        #expect(pair.client.refusalOfNode(nil, at: "elsewhere") == nil)
-        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(2)), at: "elsewhere") == nil)
-        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "elsewhere") != nil)
+        assertEqual(pair.handshake(), (.done, .done), by: ==)
+        XCTAssertEqual(pair.server.identityOfClient(), .verified(try identity("client/worker")))
+        XCTAssertNil(pair.client.refusalOfNode(nil, at: "elsewhere"))
+        XCTAssertNil(pair.client.refusalOfNode(ExpectedNode(id: NodeID(2)), at: "elsewhere"))
+        XCTAssertNotNil(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "elsewhere"))
     }
 
     /// A node reads `ca.crt` on the thread of consensus, and a company's bundle can have a hundred CAs.
-    @Test func bundleIsParsedInLinearTime() throws {
+    func testBundleIsParsedInLinearTime() throws {
         let certificate = try TestAuthority().node(1).certificates
         func nanoseconds(_ count: Int) throws -> Int {
             var (start, end) = (timespec(), timespec())
             clock_gettime(CLOCK_THREAD_CPUTIME_ID, &start)
             let parsed = try Certificate.parse(Array(repeatElement(certificate, count: count).joined()), path: "")
             clock_gettime(CLOCK_THREAD_CPUTIME_ID, &end)
-            #expect(parsed.count == count)
+            XCTAssertEqual(parsed.count, count)
             return (end.tv_sec - start.tv_sec) * 1_000_000_000 + end.tv_nsec - start.tv_nsec
         }
         // Linear time gives a ratio of 20, quadratic time one of 360.
-        #expect(try nanoseconds(200) < 120 * nanoseconds(10))
+        XCTAssertLessThan(try nanoseconds(200), try 120 * nanoseconds(10))
     }
 
-    @Test func dataIsTransferredInBothDirections() throws {
+    func testDataIsTransferredInBothDirections() throws {
         let authority = try TestAuthority()
         let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
-        #expect(pair.handshake() == (.done, .done))
+        assertEqual(pair.handshake(), (.done, .done), by: ==)
         // Several records, and a last one that is not full.
         let bytes = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
-        #expect(pair.send(bytes, from: pair.client, to: pair.server) == bytes)
-        #expect(pair.send(bytes, from: pair.server, to: pair.client) == bytes)
+        XCTAssertEqual(pair.send(bytes, from: pair.client, to: pair.server), bytes)
+        XCTAssertEqual(pair.send(bytes, from: pair.server, to: pair.client), bytes)
         pair.client.close()
         pair.transfer()
         var queue = ByteQueue(limit: 100)
-        #expect(pair.server.decrypt(into: &queue) == .closed)
-        #expect(pair.server.decrypt(into: &queue) == .closed)
+        XCTAssertEqual(pair.server.decrypt(into: &queue), .closed)
+        XCTAssertEqual(pair.server.decrypt(into: &queue), .closed)
     }
 
-    @Test func fullQueueKeepsTheRest() throws {
+    func testFullQueueKeepsTheRest() throws {
         let authority = try TestAuthority()
         let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
-        #expect(pair.handshake() == (.done, .done))
+        assertEqual(pair.handshake(), (.done, .done), by: ==)
         let bytes = (0..<20_000).map { UInt8(truncatingIfNeeded: $0) }
         encrypt(bytes, by: pair.client)
         pair.transfer()
@@ -59,11 +60,11 @@ struct TLSSessionTests {
             queue.consume(queue.count)
         }
         received.append(bytes: queue.readableBytes)
-        #expect(received == bytes)
+        XCTAssertEqual(received, bytes)
     }
 
     /// The certificate decides, not the handshake. So the node can tell the client what is wrong.
-    @Test func clientWithoutValidCertificateProvesNothing() throws {
+    func testClientWithoutValidCertificateProvesNothing() throws {
         let (authority, other) = (try TestAuthority(), try TestAuthority(name: "other CA"))
         let clients = [
             (authority.anonymous, "no certificate"),
@@ -74,16 +75,16 @@ struct TLSSessionTests {
         ]
         for (client, reason) in clients {
             let pair = try SessionPair(client: client, server: authority.node(1))
-            #expect(pair.handshake() == (.done, .done))
+            assertEqual(pair.handshake(), (.done, .done), by: ==)
             guard case .unproved(let text) = pair.server.identityOfClient() else {
-                Issue.record("was accepted instead of: \(reason)")
+                XCTFail("was accepted instead of: \(reason)")
                 continue
             }
-            #expect(text.contains(reason), "\(text)")
+            assertContains(text, reason, "\(text)")
         }
     }
 
-    @Test func clientEndsTheHandshakeWithAnUntrustedNode() throws {
+    func testClientEndsTheHandshakeWithAnUntrustedNode() throws {
         let (authority, other) = (try TestAuthority(), try TestAuthority(name: "other CA"))
         let client = try authority.folder("leasehold:client/worker")
         for node in [
@@ -94,30 +95,30 @@ struct TLSSessionTests {
         ] {
             let pair = try SessionPair(client: client, server: node)
             guard case .failed(.untrusted) = pair.handshake().client else {
-                Issue.record("the client trusts \(try Certificate.parse(node.certificates, path: ""))")
+                XCTFail("the client trusts \(try Certificate.parse(node.certificates, path: ""))")
                 continue
             }
         }
         // This one may accept connections, but it is not a node.
         let poser = try authority.folder("leasehold:client/eve", role: .server)
         let pair = try SessionPair(client: client, server: poser)
-        #expect(pair.handshake() == (.done, .done))
-        #expect(pair.client.refusalOfNode(nil, at: "localhost") != nil)
+        assertEqual(pair.handshake(), (.done, .done), by: ==)
+        XCTAssertNotNil(pair.client.refusalOfNode(nil, at: "localhost"))
     }
 
-    @Test func nodeOfAnotherCAIsRecognizedByItsHostName() throws {
+    func testNodeOfAnotherCAIsRecognizedByItsHostName() throws {
         let company = try TestAuthority(uri: nil)
         let node = try company.folder(nil, role: .server, hosts: ["leases.example.com", "10.0.0.7"])
         let pair = try SessionPair(client: company.folder("spiffe://example.com/worker"), server: node)
-        #expect(pair.handshake() == (.done, .done))
-        #expect(pair.server.identityOfClient() == .verified(try identity("spiffe://example.com/worker")))
-        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "leases.example.com") == nil)
-        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "10.0.0.7") == nil)
-        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "evil.example.com") != nil)
+        assertEqual(pair.handshake(), (.done, .done), by: ==)
+        XCTAssertEqual(pair.server.identityOfClient(), .verified(try identity("spiffe://example.com/worker")))
+        XCTAssertNil(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "leases.example.com"))
+        XCTAssertNil(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "10.0.0.7"))
+        XCTAssertNotNil(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "evil.example.com"))
     }
 
     /// Otherwise everybody with a certificate of the company could pose as a node.
-    @Test func hostNameProvesNothingBesideALeaseholdAuthority() throws {
+    func testHostNameProvesNothingBesideALeaseholdAuthority() throws {
         let (authority, company) = (try TestAuthority(), try TestAuthority(uri: nil, name: "company"))
         let own = try authority.folder("leasehold:client/worker")
         let client = CertificateFolder(
@@ -125,91 +126,94 @@ struct TLSSessionTests {
             key: own.key)
         let node = try company.folder(nil, role: .server, hosts: ["leases.example.com"])
         let pair = try SessionPair(client: client, server: node)
-        #expect(pair.handshake().client == .done)
-        #expect(pair.client.refusalOfNode(nil, at: "leases.example.com") != nil)
+        XCTAssertEqual(pair.handshake().client, .done)
+        XCTAssertNotNil(pair.client.refusalOfNode(nil, at: "leases.example.com"))
     }
 
-    @Test func clientOfAnotherProtocolIsRefused() throws {
+    func testClientOfAnotherProtocolIsRefused() throws {
         let authority = try TestAuthority()
         let pair = try SessionPair(
             client: authority.folder("leasehold:client/worker"), server: authority.node(1), clientProtocol: .peer)
         let (client, server) = pair.handshake()
-        #expect(client == .failed(.wrongPort), "\(client)")
-        guard case .failed = server else { return #expect(server == .needsInput) }
+        XCTAssertEqual(client, .failed(.wrongPort), "\(client)")
+        guard case .failed = server else { return XCTAssertEqual(server, .needsInput) }
     }
 
-    @Test func plaintextIsRecognized() throws {
+    func testPlaintextIsRecognized() throws {
         let authority = try TestAuthority()
-        let client = try #require(TLSSession(try TLSContext(authority.anonymous, .dialing, .client)))
-        #expect(client.continueHandshake() == .needsInput)
+        let client = try XCTUnwrap(TLSSession(try TLSContext(authority.anonymous, .dialing, .client)))
+        XCTAssertEqual(client.continueHandshake(), .needsInput)
         append([40, 0, 0, 0, 1, 2, 3, 4, 5], to: client)
-        #expect(client.continueHandshake() == .failed(.notSpoken))
+        XCTAssertEqual(client.continueHandshake(), .failed(.notSpoken))
     }
 
-    @Test func damagedRecordsEndTheSession() throws {
+    func testDamagedRecordsEndTheSession() throws {
         let authority = try TestAuthority()
         let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
-        #expect(pair.handshake() == (.done, .done))
+        assertEqual(pair.handshake(), (.done, .done), by: ==)
         encrypt([1, 2, 3], by: pair.client)
         var record = pair.client.takeOutput()
         record[record.count - 1] ^= 1
         append(record, to: pair.server)
         var queue = ByteQueue(limit: 100)
         guard case .failed(.violation) = pair.server.decrypt(into: &queue) else {
-            Issue.record("the damage was not noticed")
+            XCTFail("the damage was not noticed")
             return
         }
     }
 
     /// A client could otherwise keep a node busy for as long as it likes.
-    @Test(arguments: [(30, true), (40, false)]) func keyUpdatesAreLimited(count: Int, areAccepted: Bool) throws {
-        let authority = try TestAuthority()
-        let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
-        #expect(pair.handshake() == (.done, .done))
-        let library = dlopen("libssl.so.3", RTLD_NOW)
-        typealias KeyUpdate = @convention(c) (OpaquePointer, CInt) -> CInt
-        let update = unsafeBitCast(try #require(dlsym(library, "SSL_key_update")), to: KeyUpdate.self)
-        // The first field of a session is that of OpenSSL.
-        let session = UnsafePointer<OpaquePointer>(pair.client.raw).pointee
-        for _ in 0..<count {
-            #expect(update(session, 0) == 1)
-            #expect(pair.client.continueHandshake() == .done)
+    func testKeyUpdatesAreLimited() {
+        let cases: [(count: Int, areAccepted: Bool)] = [(30, true), (40, false)]
+        forEachCase(cases) { count, areAccepted in
+            let authority = try TestAuthority()
+            let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
+            assertEqual(pair.handshake(), (.done, .done), by: ==)
+            let library = dlopen("libssl.so.3", RTLD_NOW)
+            typealias KeyUpdate = @convention(c) (OpaquePointer, CInt) -> CInt
+            let update = unsafeBitCast(try XCTUnwrap(dlsym(library, "SSL_key_update")), to: KeyUpdate.self)
+            // The first field of a session is that of OpenSSL.
+            let session = UnsafePointer<OpaquePointer>(pair.client.raw).pointee
+            for _ in 0..<count {
+                XCTAssertEqual(update(session, 0), 1)
+                XCTAssertEqual(pair.client.continueHandshake(), .done)
+            }
+            encrypt([1, 2, 3], by: pair.client)
+            pair.transfer()
+            var queue = ByteQueue(limit: 100)
+            let outcome = pair.server.decrypt(into: &queue)
+            XCTAssertEqual(outcome, (areAccepted ? .needsInput : .failed(.violation("too many control messages"))))
+            XCTAssertEqual(queue.count, (areAccepted ? 3 : 0))
         }
-        encrypt([1, 2, 3], by: pair.client)
-        pair.transfer()
-        var queue = ByteQueue(limit: 100)
-        let outcome = pair.server.decrypt(into: &queue)
-        #expect(outcome == (areAccepted ? .needsInput : .failed(.violation("too many control messages"))))
-        #expect(queue.count == (areAccepted ? 3 : 0))
     }
 
     /// A record with one byte of text can have 16 KiB.
-    @Test func paddedRecordsAreDecrypted() throws {
+    func testPaddedRecordsAreDecrypted() throws {
         let authority = try TestAuthority()
         let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
-        #expect(pair.handshake() == (.done, .done))
+        assertEqual(pair.handshake(), (.done, .done), by: ==)
         let library = dlopen("libssl.so.3", RTLD_NOW)
         typealias BlockPadding = @convention(c) (OpaquePointer, Int) -> CInt
-        let pad = unsafeBitCast(try #require(dlsym(library, "SSL_set_block_padding")), to: BlockPadding.self)
+        let pad = unsafeBitCast(try XCTUnwrap(dlsym(library, "SSL_set_block_padding")), to: BlockPadding.self)
         // The first field of a session is that of OpenSSL.
-        #expect(pad(UnsafePointer<OpaquePointer>(pair.client.raw).pointee, 16_384) == 1)
+        XCTAssertEqual(pad(UnsafePointer<OpaquePointer>(pair.client.raw).pointee, 16_384), 1)
         for byte in 0..<100 as Range<UInt8> { encrypt([byte], by: pair.client) }
-        #expect(pair.client.outputCount > 100 * 16_000)
+        XCTAssertGreaterThan(pair.client.outputCount, 100 * 16_000)
         pair.transfer()
         var queue = ByteQueue(limit: 1_000)
-        #expect(pair.server.decrypt(into: &queue) == .needsInput)
-        #expect(queue.count == 100)
+        XCTAssertEqual(pair.server.decrypt(into: &queue), .needsInput)
+        XCTAssertEqual(queue.count, 100)
     }
 
     /// Bytes from outside never trap, whatever they contain.
-    @Test func damagedHandshakesFail() throws {
+    func testDamagedHandshakesFail() throws {
         let authority = try TestAuthority()
         let (client, server) = (try authority.folder("leasehold:client/worker"), try authority.node(1))
         let contexts = (try TLSContext(client, .dialing, .client), try TLSContext(server, .accepting, .client))
         var (random, failures) = (RandomSource(seed: 1), 0)
         for _ in 0..<300 {
-            let near = try #require(TLSSession(contexts.0))
-            let far = try #require(TLSSession(contexts.1))
+            let near = try XCTUnwrap(TLSSession(contexts.0))
+            let far = try XCTUnwrap(TLSSession(contexts.1))
             var results: [TLSSession.Handshake] = []
             // The first, second or third flight is damaged.
             let damagedFlight = random.integer(in: 0...2)
@@ -227,10 +231,10 @@ struct TLSSessionTests {
             }
             if results.last != .done { failures += 1 } else { _ = far.identityOfClient() }
         }
-        #expect(failures > 200)
+        XCTAssertGreaterThan(failures, 200)
     }
 
-    @Test func damagedFilesAreReported() throws {
+    func testDamagedFilesAreReported() throws {
         let authority = try TestAuthority()
         let whole = try authority.node(1)
         var random = RandomSource(seed: 2)
@@ -244,7 +248,7 @@ struct TLSSessionTests {
         }
     }
 
-    @Test func unusableFilesAreNamed() throws {
+    func testUnusableFilesAreNamed() throws {
         let authority = try TestAuthority()
         let (one, two) = (try authority.node(1), try authority.node(2))
         let cases: [(CertificateFolder, String)] = [
@@ -260,9 +264,9 @@ struct TLSSessionTests {
             ),
         ]
         for (folder, path) in cases {
-            let error = #expect(throws: TLSError.self) { _ = try TLSContext(folder, .accepting, .client) }
+            let error = assertThrows(TLSError.self) { _ = try TLSContext(folder, .accepting, .client) }
             guard case .invalidFile(path, _) = error else {
-                Issue.record("\(path): \(String(describing: error))")
+                XCTFail("\(path): \(String(describing: error))")
                 continue
             }
         }

@@ -1,5 +1,5 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import LeaseholdSystem
 
@@ -39,8 +39,8 @@ struct SessionPair {
     let server: TLSSession
 
     init(client: CertificateFolder, server: CertificateFolder, clientProtocol: TLSProtocol = .client) throws {
-        self.client = try #require(TLSSession(try TLSContext(client, .dialing, clientProtocol)))
-        self.server = try #require(TLSSession(try TLSContext(server, .accepting, .client)))
+        self.client = try XCTUnwrap(TLSSession(try TLSContext(client, .dialing, clientProtocol)))
+        self.server = try XCTUnwrap(TLSSession(try TLSContext(server, .accepting, .client)))
     }
 
     /// Moves all encrypted bytes.
@@ -68,7 +68,7 @@ struct SessionPair {
         encrypt(bytes, by: sender)
         transfer()
         var queue = ByteQueue(limit: 1 << 20)
-        #expect(receiver.decrypt(into: &queue) == .needsInput)
+        XCTAssertEqual(receiver.decrypt(into: &queue), .needsInput)
         var received: [UInt8] = []
         received.append(bytes: queue.readableBytes)
         return received
@@ -78,13 +78,13 @@ struct SessionPair {
 /// Adds encrypted bytes to a session. (Expectations cannot contain spans.)
 func append(_ bytes: [UInt8], to session: TLSSession) {
     let hasMemory = session.append(bytes.span.bytes)
-    #expect(hasMemory)
+    XCTAssertTrue(hasMemory)
 }
 
 /// Encrypts bytes.
 func encrypt(_ bytes: [UInt8], by session: TLSSession) {
     let failure = session.encrypt(bytes.span.bytes)
-    #expect(failure == nil)
+    XCTAssertNil(failure)
 }
 
-func identity(_ name: String) throws -> Identity { try #require(Identity(name)) }
+func identity(_ name: String) throws -> Identity { try XCTUnwrap(Identity(name)) }

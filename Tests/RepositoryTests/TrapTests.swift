@@ -25,7 +25,7 @@ struct TrapTests {
 
     /// Returns the names of all tests for traps.
     static func trapTests() throws -> Set<String> {
-        let expression = try NSRegularExpression(pattern: #"func (trap\d+_\w+)\("#)
+        let expression = try NSRegularExpression(pattern: #"func ((?:trap|testTrap)\d+_\w+)\("#)
         var names: Set<String> = []
         for file in try Repository.files(below: "Tests") {
             for line in try Code(path: file).lines {
@@ -47,9 +47,10 @@ struct TrapTests {
         let existing = try Self.trapTests()
         for row in try Self.rows(in: Repository.text("Tests/Traps.md")) {
             #expect(!row.isDue || !row.tests.isEmpty, "trap \(row.number) is due and has no test")
-            let prefix = row.number < 10 ? "trap0\(row.number)_" : "trap\(row.number)_"
+            let number = String(format: "%02d", row.number)
             for test in row.tests {
-                #expect(test.hasPrefix(prefix), "\(test) is not named after trap \(row.number)")
+                let isNamedAfterTrap = test.hasPrefix("trap\(number)_") || test.hasPrefix("testTrap\(number)_")
+                #expect(isNamedAfterTrap, "\(test) is not named after trap \(row.number)")
                 #expect(existing.contains(test), "\(test) does not exist")
             }
         }

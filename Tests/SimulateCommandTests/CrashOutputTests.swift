@@ -1,9 +1,9 @@
 import CommandLineToolkit
-import Testing
+import XCTest
 import simulate
 
-struct CrashOutputTests {
-    @Test func backtraceContainsTheTrapLocation() {
+final class CrashOutputTests: XCTestCase {
+    func testBacktraceContainsTheTrapLocation() {
         let text = """
             seed 4 profile swarm
             Raft/Raft.swift:7: Fatal error: a bound was passed
@@ -17,17 +17,18 @@ struct CrashOutputTests {
             2 [ra]           0x000055cf0c3b5802 closure #1 in run + 381 in simulate at /a/RunCommand.swift:22:20
             Backtrace took 0.43s
             """
-        #expect(
-            CrashOutput.summarize(text) == [
+        XCTAssertEqual(
+            CrashOutput.summarize(text),
+            [
                 "Raft/Raft.swift:7: Fatal error: a bound was passed",
                 "*** Program crashed: Illegal instruction at 0x00007f67a44f9361 ***",
                 "Raft.swift:41:67 Raft.step(_:now:into:)", "RunCommand.swift:22:20 closure #1 in run + 381",
             ])
     }
 
-    @Test func lastLinesAreKeptWithoutBacktrace() {
+    func testLastLinesAreKeptWithoutBacktrace() {
         let lines = (1...50).map { "line \($0)" }
-        #expect(CrashOutput.summarize(lines.joined(separator: "\n")) == Array(lines.suffix(10)))
-        #expect(CrashOutput.summarize("") == [])
+        XCTAssertEqual(CrashOutput.summarize(lines.joined(separator: "\n")), Array(lines.suffix(10)))
+        XCTAssertEqual(CrashOutput.summarize(""), [])
     }
 }

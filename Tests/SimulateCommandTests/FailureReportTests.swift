@@ -1,8 +1,9 @@
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 import simulate
 
-struct FailureReportTests {
+final class FailureReportTests: XCTestCase {
     func report(property: Int, nodes: Int, events: Int) -> [String] {
         var plan = Plan(seed: 99)
         plan.nodes = nodes
@@ -23,25 +24,27 @@ struct FailureReportTests {
         return FailureReport(report, events: trace, command: "simulate run 99").lines
     }
 
-    @Test(arguments: [3, 5], [0, 5, 10_000]) func reportFitsOnAScreen(nodes: Int, events: Int) {
-        let lines = report(property: 11, nodes: nodes, events: events)
-        #expect(lines.count <= 25)
-        #expect(lines.allSatisfy { $0.count <= 110 })
-        #expect(lines[0] == "seed 99 profile quiet FAILED: safety")
-        #expect(lines[1] == "  property 11, mutual exclusion in true time, at 12.345678 s, event 4711")
-        #expect(lines[2].hasPrefix("  client 2 holds name-1 with token 17"))
-        #expect(lines.contains { $0.hasPrefix("  but client 1 holds it with token 16") })
-        #expect(lines.last == "  run again: simulate run 99")
-        // Only events of the processes in the violation appear, newest last.
-        #expect(!lines.contains { $0.contains("client 3") })
-        // Events after the violation would hide its cause.
-        if events > 100 { #expect(lines[lines.count - 2].contains("says 4711")) }
+    func testReportFitsOnAScreen() {
+        forEachCase([3, 5], [0, 5, 10_000]) { nodes, events in
+            let lines = report(property: 11, nodes: nodes, events: events)
+            XCTAssertLessThanOrEqual(lines.count, 25)
+            assertAll(lines) { $0.count <= 110 }
+            XCTAssertEqual(lines[0], "seed 99 profile quiet FAILED: safety")
+            XCTAssertEqual(lines[1], "  property 11, mutual exclusion in true time, at 12.345678 s, event 4711")
+            assertHasPrefix(lines[2], "  client 2 holds name-1 with token 17")
+            assertAny(lines) { $0.hasPrefix("  but client 1 holds it with token 16") }
+            XCTAssertEqual(lines.last, "  run again: simulate run 99")
+            // Only events of the processes in the violation appear, newest last.
+            assertNone(lines) { $0.contains("client 3") }
+            // Events after the violation would hide its cause.
+            if events > 100 { assertContains(lines[lines.count - 2], "says 4711") }
+        }
     }
 
-    @Test func stuckRunReportsWhatIsMissing() {
+    func testStuckRunReportsWhatIsMissing() {
         var stuck = Report(plan: Plan(seed: 5))
         stuck.livenessFailures = ["no leader within 20 s of healing"]
-        #expect(FailureReport(stuck, events: [], command: "again").lines.contains("  no leader within 20 s of healing"))
-        #expect(FailureReport(stuck, events: [], command: "again").lines[0].hasSuffix("FAILED: liveness"))
+        assertContains(FailureReport(stuck, events: [], command: "again").lines, "  no leader within 20 s of healing")
+        assertHasSuffix(FailureReport(stuck, events: [], command: "again").lines[0], "FAILED: liveness")
     }
 }

@@ -1,8 +1,9 @@
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 import simulate
 
-struct FleetCoverageTests {
+final class FleetCoverageTests: XCTestCase {
     /// Enough of everything that a fleet requires.
     private static let ample: RunStatistics = {
         var statistics = RunStatistics()
@@ -32,29 +33,36 @@ struct FleetCoverageTests {
         return tally
     }
 
-    @Test func missingCoverageMarkMakesFleetEmpty() {
+    func testMissingCoverageMarkMakesFleetEmpty() {
         var coverage = Coverage.allMarks
         coverage.journal = 0
-        #expect(tally(of: 2_000, profiles: Profile.supported, .allMarks).outcome == .passed)
-        #expect(tally(of: 2_000, profiles: Profile.supported, coverage).outcome == .empty)
-        #expect(tally(of: 100, profiles: Profile.supported, coverage).outcome == .passed)
-        #expect(tally(of: 2_000, profiles: [.quiet], coverage).outcome == .passed)
+        XCTAssertEqual(tally(of: 2_000, profiles: Profile.supported, .allMarks).outcome, .passed)
+        XCTAssertEqual(tally(of: 2_000, profiles: Profile.supported, coverage).outcome, .empty)
+        XCTAssertEqual(tally(of: 100, profiles: Profile.supported, coverage).outcome, .passed)
+        XCTAssertEqual(tally(of: 2_000, profiles: [.quiet], coverage).outcome, .passed)
     }
 
-    @Test(arguments: [(1, RunStatistics.minSeeds), (28, RunStatistics.minSeedsForRareEvents)])
-    func propertyWithoutEvaluationsMakesFleetEmpty(property: Int, seeds: Int) {
-        var statistics = Self.ample
-        statistics.evaluations[property] = 0
-        let results = tally(of: seeds, profiles: Profile.supported, .allMarks, statistics)
-        #expect(results.outcome == .empty && results.missing == ["evaluations of property \(property)"])
-        #expect(tally(of: seeds - 1, profiles: Profile.supported, .allMarks, statistics).outcome == .passed)
+    func testPropertyWithoutEvaluationsMakesFleetEmpty() {
+        let cases: [(property: Int, seeds: Int)] = [
+            (1, RunStatistics.minSeeds), (28, RunStatistics.minSeedsForRareEvents),
+        ]
+        forEachCase(cases) { property, seeds in
+            var statistics = Self.ample
+            statistics.evaluations[property] = 0
+            let results = tally(of: seeds, profiles: Profile.supported, .allMarks, statistics)
+            XCTAssertEqual(results.outcome, .empty)
+            XCTAssertEqual(results.missing, ["evaluations of property \(property)"])
+            XCTAssertEqual(tally(of: seeds - 1, profiles: Profile.supported, .allMarks, statistics).outcome, .passed)
+        }
     }
 
-    @Test func seedWithoutActivityPasses() { #expect(Report(plan: Plan(seed: 5)).verdict == .passed) }
+    func testSeedWithoutActivityPasses() {
+        XCTAssertEqual(Report(plan: Plan(seed: 5)).verdict, .passed)
+    }
 
-    @Test func worstOutcomeWins() {
+    func testWorstOutcomeWins() {
         var tally = tally(of: 2_000, profiles: Profile.supported, Coverage())
         tally.add(Job(seed: 1, profile: .swarm), .answered(SeedResult(number: 301, outcome: .safety)))
-        #expect(tally.outcome == .safety)
+        XCTAssertEqual(tally.outcome, .safety)
     }
 }

@@ -1,10 +1,11 @@
 import CommandLineToolkit
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 import simulate
 
 /// The children are shell scripts that answer, crash or hang on request.
-@Suite(.serialized) struct SupervisorTests {
+final class SupervisorTests: XCTestCase {
     func supervisor(_ script: String, timeout: Int = 60_000, jobs: Int = 1) throws -> Supervisor {
         try Supervisor(jobs: jobs, timeout: timeout, executable: "/bin/sh", arguments: ["-c", script])
     }
@@ -19,32 +20,34 @@ import simulate
         """.replacing("STATISTICS", with: JSONText.line(RunStatistics())).replacing(
             "COVERAGE", with: JSONText.line(Coverage()))
 
-    @Test func trapEndsOnlyItsChildProcess() throws {
+    func testTrapEndsOnlyItsChildProcess() throws {
         let dying = "read line; echo 'Fatal error: index out of range' >&2; kill -ILL $$"
         guard case .crashed(let status, let lastErrorLines) = try supervisor(dying).run(Job(seed: 1, profile: .smoke))
         else {
-            Issue.record("not seen as a crash")
+            XCTFail("not seen as a crash")
             return
         }
-        #expect(status == "killed by signal 4 (SIGILL)")
-        #expect(lastErrorLines == ["Fatal error: index out of range"])
+        XCTAssertEqual(status, "killed by signal 4 (SIGILL)")
+        XCTAssertEqual(lastErrorLines, ["Fatal error: index out of range"])
         var tally = FleetResults()
         tally.add(Job(seed: 1, profile: .smoke), .crashed(status: status, lastErrorLines: lastErrorLines))
-        #expect(tally.worst == .crash && tally.worst.exitCode == 14)
-        #expect(tally.failures[0].report.contains("    Fatal error: index out of range"))
-        #expect(tally.failures[0].command == "simulate run 1 --profile smoke")
+        XCTAssertEqual(tally.worst, .crash)
+        XCTAssertEqual(tally.worst.exitCode, 14)
+        assertContains(tally.failures[0].report, "    Fatal error: index out of range")
+        XCTAssertEqual(tally.failures[0].command, "simulate run 1 --profile smoke")
     }
 
-    @Test func trapBeforeTheFirstEventIsReported() throws {
+    func testTrapBeforeTheFirstEventIsReported() throws {
         let dying = "read line; echo 'Fatal error: index out of range' >&2; kill -ILL $$"
         let job = Job(seed: 1, profile: .smoke)
-        let failure = #expect(throws: CommandError.self) { try RecordedRun(of: job, by: supervisor(dying)) }
-        #expect(failure?.exitStatus == 14 && failure?.message.contains("Fatal error: index out of range") == true)
-        #expect(failure?.message.hasPrefix("seed 1 profile smoke FAILED: crash") == true)
+        let failure = assertThrows(CommandError.self) { try RecordedRun(of: job, by: supervisor(dying)) }
+        XCTAssertEqual(failure?.exitStatus, 14)
+        XCTAssertEqual(failure?.message.contains("Fatal error: index out of range"), true)
+        XCTAssertEqual(failure?.message.hasPrefix("seed 1 profile smoke FAILED: crash"), true)
     }
 
     /// The script crashes unless the job says where to stop, and reports the event in which it crashes.
-    @Test func trappingRunIsRecordedUntilTheTrap() throws {
+    func testTrappingRunIsRecordedUntilTheTrap() throws {
         let script = """
             while read line; do
                 case "$line" in *'"abort"'*) ;; *)
@@ -59,21 +62,23 @@ import simulate
             """.replacing("STATISTICS", with: JSONText.line(RunStatistics()))
             .replacing("COVERAGE", with: JSONText.line(Coverage()))
         let seen = try RecordedRun(of: Job(seed: 1, profile: .smoke), by: supervisor(script))
-        #expect(seen.outcome == .crash && seen.report.statistics.events == 500)
-        #expect(seen.recorder.events.allSatisfy { $0.event < 500 } && seen.report.violations.map(\.property) == [0])
-        #expect(seen.report.violations.first?.fact.contains("SIGILL") == true)
-        #expect(seen.report.violations.first?.fact.contains("index out of range") == true)
+        XCTAssertEqual(seen.outcome, .crash)
+        XCTAssertEqual(seen.report.statistics.events, 500)
+        assertAll(seen.recorder.events) { $0.event < 500 }
+        XCTAssertEqual(seen.report.violations.map(\.property), [0])
+        XCTAssertEqual(seen.report.violations.first?.fact.contains("SIGILL"), true)
+        XCTAssertEqual(seen.report.violations.first?.fact.contains("index out of range"), true)
     }
 
-    @Test func slowJobIsKilled() throws {
+    func testSlowJobIsKilled() throws {
         let hanging = "read line; exec sleep 600"
         guard case .timedOut = try supervisor(hanging, timeout: 50).run(Job(seed: 1, profile: .smoke)) else {
-            Issue.record("not seen as too slow")
+            XCTFail("not seen as too slow")
             return
         }
     }
 
-    @Test func everyJobHasOneResultDespiteCrashes() throws {
+    func testEveryJobHasOneResultDespiteCrashes() throws {
         // Every child crashes at its third job.
         let script = Self.answering.replacing(
             "while read line; do",
@@ -96,11 +101,12 @@ import simulate
                 ended.append(job.number)
                 if case .crashed = ending { crashes += 1 }
             })
-        #expect(ended.sorted() == Array(1...20))
-        #expect(crashes > 3 && crashes < 10)
+        XCTAssertEqual(ended.sorted(), Array(1...20))
+        XCTAssertGreaterThan(crashes, 3)
+        XCTAssertLessThan(crashes, 10)
     }
 
-    @Test func repeatedJobRunsInAnotherProcess() throws {
+    func testRepeatedJobRunsInAnotherProcess() throws {
         var again: [Job] = []
         var rest = (1...6).map { Job(number: $0, seed: UInt64($0), profile: .swarm) }
         var first: [Int: Int] = [:]
@@ -109,7 +115,7 @@ import simulate
             next: { again.popLast() ?? rest.popLast() },
             done: { job, _, child in
                 if let before = first[job.number] {
-                    #expect(before != child)
+                    XCTAssertNotEqual(before, child)
                     compared += 1
                 } else {
                     first[job.number] = child
@@ -118,6 +124,6 @@ import simulate
                     again.append(second)
                 }
             })
-        #expect(compared == 6)
+        XCTAssertEqual(compared, 6)
     }
 }

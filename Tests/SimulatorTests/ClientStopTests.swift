@@ -1,12 +1,13 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Clients that are stopped gracefully.
-struct ClientStopTests {
+final class ClientStopTests: XCTestCase {
     private func world(seed: UInt64, names: Int = 6) -> World {
         var plan = Plan(seed: seed)
         plan.work.names = names
@@ -17,60 +18,65 @@ struct ClientStopTests {
 
     /// Stops a client that holds a lease, and returns it.
     private func stopOne(_ world: World) throws -> (client: SimulatedClient, claims: [ClaimID]) {
-        #expect(world.run(for: .seconds(60)) { world.clients.contains { $0.heldTenures.count > 1 } })
-        let client = try #require(world.clients.first { $0.heldTenures.count > 1 })
+        XCTAssertTrue(world.run(for: .seconds(60)) { world.clients.contains { $0.heldTenures.count > 1 } })
+        let client = try XCTUnwrap(world.clients.first { $0.heldTenures.count > 1 })
         let claims = client.heldTenures.map(\.details.claim)
         client.stop(world)
         return (client, claims)
     }
 
-    @Test func stoppedClientReleasesItsLeases() throws {
+    func testStoppedClientReleasesItsLeases() throws {
         for seed in UInt64(1)...5 {
             let world = world(seed: seed)
             defer { world.discardEvents() }
             let (client, claims) = try stopOne(world)
-            #expect(world.run(for: .seconds(20)) { !client.isUp })
-            #expect(client.counters.stops == 1 && client.heldTenures.isEmpty && world.violations == [])
+            XCTAssertTrue(world.run(for: .seconds(20)) { !client.isUp })
+            XCTAssertEqual(client.counters.stops, 1)
+            assertEmpty(client.heldTenures)
+            XCTAssertEqual(world.violations, [])
             guard client.counters.failedReleases == 0 else { continue }
             // Leases that it had no time to release have this reason.
             let left = world.checks.claims.activeClaims.filter { claims.contains($0.tracked.claim) }
-            #expect(left.count <= client.counters.lost)
+            XCTAssertLessThanOrEqual(left.count, client.counters.lost)
         }
     }
 
-    @Test func isolatedClientReportsFailedReleases() throws {
+    func testIsolatedClientReportsFailedReleases() throws {
         let world = world(seed: 1)
         defer { world.discardEvents() }
-        #expect(world.run(for: .seconds(60)) { world.clients.contains { $0.heldTenures.count > 1 } })
-        let client = try #require(world.clients.first { $0.heldTenures.count > 1 })
+        XCTAssertTrue(world.run(for: .seconds(60)) { world.clients.contains { $0.heldTenures.count > 1 } })
+        let client = try XCTUnwrap(world.clients.first { $0.heldTenures.count > 1 })
         for tenure in client.heldTenures { tenure.workStallsAt = .never }
         world.cut([client.processIndex], Array(world.nodes.indices))
         client.stop(world)
-        #expect(world.run(for: .seconds(20)) { !client.isUp })
-        #expect(client.counters.failedReleases > 0 && world.violations == [])
+        XCTAssertTrue(world.run(for: .seconds(20)) { !client.isUp })
+        XCTAssertGreaterThan(client.counters.failedReleases, 0)
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func someReleasesWaitForOthers() throws {
+    func testSomeReleasesWaitForOthers() throws {
         var delayed = 0
         for seed in UInt64(1)...60 where delayed == 0 {
             let world = world(seed: seed)
             defer { world.discardEvents() }
             let (client, _) = try stopOne(world)
-            #expect(world.run(for: .seconds(20)) { !client.isUp })
-            #expect(world.violations == [])
+            XCTAssertTrue(world.run(for: .seconds(20)) { !client.isUp })
+            XCTAssertEqual(world.violations, [])
             delayed = client.counters.delayedReleases
         }
-        #expect(delayed > 0)
+        XCTAssertGreaterThan(delayed, 0)
     }
 
     /// Each tenure must have exactly one result.
-    @Test func duplicateAndMissingResultsAreFound() {
+    func testDuplicateAndMissingResultsAreFound() {
         var accounts = SimulatedClient.TenureOutcomes()
         for claim in UInt64(1)...3 { accounts.recordStart(ClaimID(claim)) }
         accounts.recordEnd(ClaimID(1))
         accounts.recordRelease(ClaimID(2))
-        #expect(accounts.pending == [ClaimID(3)] && accounts.reportedTwice.isEmpty && accounts.released == [ClaimID(2)])
+        XCTAssertEqual(accounts.pending, [ClaimID(3)])
+        assertEmpty(accounts.reportedTwice)
+        XCTAssertEqual(accounts.released, [ClaimID(2)])
         accounts.recordReleaseFailure(ClaimID(2))
-        #expect(accounts.reportedTwice == [ClaimID(2)])
+        XCTAssertEqual(accounts.reportedTwice, [ClaimID(2)])
     }
 }

@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// The work of simulated clients and its random choices.
-struct ClientWorkTests {
+final class ClientWorkTests: XCTestCase {
     /// A busy cluster, optionally with many interrupted turns.
     private func world(seed: UInt64, stumbling: Bool = false) -> World {
         var plan = Plan(seed: seed)
@@ -18,25 +19,25 @@ struct ClientWorkTests {
         return .allStarted(plan)
     }
 
-    @Test func trap52_stalledWorkLosesItsLease() {
+    func testTrap52_stalledWorkLosesItsLease() {
         let world = world(seed: 19)
         defer { world.discardEvents() }
-        #expect(world.run(for: .seconds(120)) { world.clients.contains { $0.counters.lostToStalledWork > 0 } })
-        #expect(world.violations.isEmpty)
+        XCTAssertTrue(world.run(for: .seconds(120)) { world.clients.contains { $0.counters.lostToStalledWork > 0 } })
+        assertEmpty(world.violations)
     }
 
-    @Test func trap60_expiredLeaseIsNotRenewedForRunningWork() {
+    func testTrap60_expiredLeaseIsNotRenewedForRunningWork() {
         // Not every seed has a renewal that arrives too late, and each change of the timing selects other seeds.
         let isReached = (19...85 as ClosedRange<UInt64>).contains { seed in
             let world = world(seed: seed, stumbling: true)
             defer { world.discardEvents() }
-            defer { #expect(world.violations.isEmpty) }
+            defer { assertEmpty(world.violations) }
             return world.run(for: .seconds(60)) { world.clients.contains { $0.counters.renewedAfterExpiration > 0 } }
         }
-        #expect(isReached)
+        XCTAssertTrue(isReached)
     }
 
-    @Test func restartedClientMakesOtherChoices() {
+    func testRestartedClientMakesOtherChoices() {
         func firstQuestions(crashAt: Nanoseconds) -> [String] {
             let world = world(seed: 7)
             defer { world.discardEvents() }
@@ -49,7 +50,7 @@ struct ClientWorkTests {
             return world.history.operations[count...].filter { $0.client == 1 }.prefix(2).map { "\($0.input)" }
         }
         let questions = firstQuestions(crashAt: .seconds(1))
-        #expect(questions.count == 2)
-        #expect(questions == firstQuestions(crashAt: .milliseconds(2_300)))
+        XCTAssertEqual(questions.count, 2)
+        XCTAssertEqual(questions, firstQuestions(crashAt: .milliseconds(2_300)))
     }
 }

@@ -1,12 +1,13 @@
 import LeaseholdBase
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Nodes with permanently wrong clocks and no other faults.
-struct ClockDriftTests {
+final class ClockDriftTests: XCTestCase {
     private func cluster(_ nodes: Int, rates: [Int64], seed: UInt64 = 5) -> World {
         var plan = Plan(seed: seed)
         plan.nodes = nodes
@@ -24,67 +25,69 @@ struct ClockDriftTests {
 
     private func leader(_ world: World) -> Int? { world.nodes.first { $0.replica?.isLeader == true }?.processIndex }
 
-    @Test(arguments: zip([3, 5], [-40_000, 40_000] as [Int64]))
-    func leaderWithWrongClockStepsDown(nodes: Int, rate: Int64) {
-        let world = cluster(nodes, rates: [])
-        guard let first = leader(world) else {
-            Issue.record("nobody leads")
-            return
+    func testLeaderWithWrongClockStepsDown() {
+        forEachCase(zip([3, 5], [-40_000, 40_000] as [Int64])) { nodes, rate in
+            let world = cluster(nodes, rates: [])
+            guard let first = leader(world) else {
+                XCTFail("nobody leads")
+                return
+            }
+            let wrong = nodes == 3 ? [first] : [first, (first + 1) % nodes]
+            for index in wrong {
+                world.nodes[index].clock.setRate(rate, from: world.now)
+                world.markClockWrong(of: index)
+            }
+            let gone = world.run(for: .seconds(30)) { leader(world).map { !wrong.contains($0) } ?? false }
+            XCTAssertTrue(gone)
+            world.run(for: .seconds(20))
+            XCTAssertEqual(world.violations, [])
+            XCTAssertTrue(leader(world).map { !wrong.contains($0) } ?? false)
+            for index in wrong {
+                XCTAssertEqual(world.nodes[index].replica?.clockStatus, (rate > 0 ? .fast : .slow))
+            }
+            XCTAssertEqual(world.nodes.filter { $0.replica?.clockStatus == .normal }.count, nodes - wrong.count)
+            assertAny(world.logLines) { $0.contains("clock_wrong this node's clock is") }
+            assertAny(world.logLines) { $0.contains("clock_wrong the clock of node \(first + 1) is") }
         }
-        let wrong = nodes == 3 ? [first] : [first, (first + 1) % nodes]
-        for index in wrong {
-            world.nodes[index].clock.setRate(rate, from: world.now)
-            world.markClockWrong(of: index)
-        }
-        let gone = world.run(for: .seconds(30)) { leader(world).map { !wrong.contains($0) } ?? false }
-        #expect(gone)
-        world.run(for: .seconds(20))
-        #expect(world.violations == [])
-        #expect(leader(world).map { !wrong.contains($0) } ?? false)
-        for index in wrong {
-            #expect(world.nodes[index].replica?.clockStatus == (rate > 0 ? .fast : .slow))
-        }
-        #expect(world.nodes.filter { $0.replica?.clockStatus == .normal }.count == nodes - wrong.count)
-        #expect(world.logLines.contains { $0.contains("clock_wrong this node's clock is") })
-        #expect(world.logLines.contains { $0.contains("clock_wrong the clock of node \(first + 1) is") })
     }
 
-    @Test func clocksWithinBoundsAreAccepted() {
+    func testClocksWithinBoundsAreAccepted() {
         let world = cluster(3, rates: [9_900, -9_900, 0])
         world.run(for: .seconds(50))
-        #expect(world.violations == [])
-        #expect(world.nodes.allSatisfy { $0.replica?.clockStatus.isOutlier == false })
-        #expect(!world.logLines.contains { $0.contains("clock_wrong") })
+        XCTAssertEqual(world.violations, [])
+        assertAll(world.nodes) { $0.replica?.clockStatus.isOutlier == false }
+        assertNone(world.logLines) { $0.contains("clock_wrong") }
     }
 
-    @Test func twoNodesCannotIdentifyTheWrongClock() {
+    func testTwoNodesCannotIdentifyTheWrongClock() {
         let world = cluster(2, rates: [100_000])
         world.run(for: .seconds(60))
-        #expect(world.violations == [])
-        #expect(leader(world) != nil)
-        #expect(world.nodes.allSatisfy { $0.replica?.clockStatus == .unknown })
-        #expect(world.logLines.contains { $0.contains("or this leader's is wrong") })
+        XCTAssertEqual(world.violations, [])
+        XCTAssertNotNil(leader(world))
+        assertAll(world.nodes) { $0.replica?.clockStatus == .unknown }
+        assertAny(world.logLines) { $0.contains("or this leader's is wrong") }
     }
 
     /// The leader learns that its clock is wrong, but there is no other node that can lead.
-    @Test func wrongClockIsBetterThanNoLeader() {
+    func testWrongClockIsBetterThanNoLeader() {
         let world = cluster(3, rates: [])
         world.nodes[0].clock.setRate(200_000, from: world.now)
         world.markClockWrong(of: 0)
         world.run(for: .seconds(20))
-        #expect(world.nodes[0].replica?.clockStatus == .fast)
+        XCTAssertEqual(world.nodes[0].replica?.clockStatus, .fast)
         world.crash(world.nodes[1], losingPower: true)
         world.run(for: .seconds(10))
-        #expect(leader(world) == 2)
+        XCTAssertEqual(leader(world), 2)
         world.start(world.nodes[1])
         world.run(for: .seconds(10))
         world.crash(world.nodes[2], losingPower: true)
         world.run(for: .seconds(10))
-        #expect(leader(world) != nil && world.violations == [])
+        XCTAssertNotNil(leader(world))
+        XCTAssertEqual(world.violations, [])
     }
 
     /// A stopped process keeps its clock. A suspended machine may not.
-    @Test func pausesAreNotMistakenForWrongClocks() {
+    func testPausesAreNotMistakenForWrongClocks() {
         var plan = Plan(seed: 8)
         plan.clocks.ratePartsPerMillion = 9_000
         for turn in 0..<6 {
@@ -96,7 +99,7 @@ struct ClockDriftTests {
         let world = World(plan)
         world.startAll()
         world.run(for: .seconds(60))
-        #expect(world.violations == [])
-        #expect(!world.logLines.contains { $0.contains("clock_wrong") })
+        XCTAssertEqual(world.violations, [])
+        assertNone(world.logLines) { $0.contains("clock_wrong") }
     }
 }

@@ -1,11 +1,12 @@
 import LeaseholdBase
 import LeaseholdReplica
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// How connections are opened and closed.
-struct ConnectionTests {
+final class ConnectionTests: XCTestCase {
     /// A world with a leader that is connected to both followers, and one of these.
     private func world(_ seed: UInt64, _ plan: (inout Plan) -> Void = { _ in }) -> (World, SimulatedNode, SimulatedNode)
     {
@@ -16,7 +17,7 @@ struct ConnectionTests {
         let isReady = world.run(for: .seconds(10)) {
             world.nodes.contains { $0.replica?.isLeader == true && $0.replica?.connectedPeers.count == 2 }
         }
-        #expect(isReady)
+        XCTAssertTrue(isReady)
         let leader = world.nodes.first { $0.replica?.isLeader == true } ?? world.nodes[0]
         let follower = world.nodes.first { $0.id != leader.id } ?? world.nodes[1]
         world.run(for: .seconds(1))
@@ -27,67 +28,72 @@ struct ConnectionTests {
         node.replica?.connectedPeers.contains(other.id) == true
     }
 
-    @Test func peersLearnImmediatelyThatAProcessEnded() {
+    func testPeersLearnImmediatelyThatAProcessEnded() {
         let (world, leader, follower) = world(21)
         world.crash(follower, losingPower: false)
-        #expect(world.run(for: .milliseconds(100)) { !isLinked(leader, to: follower) })
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .milliseconds(100)) { !isLinked(leader, to: follower) })
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func peersAreNotNotifiedOfPowerLoss() {
+    func testPeersAreNotNotifiedOfPowerLoss() {
         let (world, leader, follower) = world(22)
         world.crash(follower, losingPower: true)
         world.run(for: .milliseconds(900))
-        #expect(isLinked(leader, to: follower))
+        XCTAssertTrue(isLinked(leader, to: follower))
         // The leader notices it when a heartbeat is not answered.
-        #expect(world.run(for: .seconds(2)) { !isLinked(leader, to: follower) })
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .seconds(2)) { !isLinked(leader, to: follower) })
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func restartedMachineResetsOldConnections() {
+    func testRestartedMachineResetsOldConnections() {
         let (world, leader, follower) = world(23)
         world.crash(follower, losingPower: true)
         world.run(for: .milliseconds(300))
-        #expect(isLinked(leader, to: follower))
+        XCTAssertTrue(isLinked(leader, to: follower))
         world.start(follower)
         // The leader may replace the old connection before it learns that it has ended.
-        #expect(world.run(for: .seconds(2)) { isLinked(leader, to: follower) && isLinked(follower, to: leader) })
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .seconds(2)) { isLinked(leader, to: follower) && isLinked(follower, to: leader) })
+        XCTAssertEqual(world.violations, [])
     }
 
     /// A machine without power does not answer. A running machine without a listener refuses the connection.
-    @Test(arguments: [true, false]) func runningMachineRefusesConnectionsWithoutListener(losesPower: Bool) {
-        let (world, _, follower) = world(24)
-        world.crash(follower, losingPower: losesPower)
-        world.run(for: .seconds(3))
-        let before = world.network.dials.totalCount
-        world.run(for: .seconds(4))
-        let dials = world.network.dials.totalCount - before
-        // Each of two nodes dials at most eight times for consensus, and eight times for reports.
-        #expect(losesPower ? dials <= 32 : dials > 26, "\(dials) dials")
-        #expect(world.violations == [])
+    func testRunningMachineRefusesConnectionsWithoutListener() {
+        forEachCase([true, false]) { losesPower in
+            let (world, _, follower) = world(24)
+            world.crash(follower, losingPower: losesPower)
+            world.run(for: .seconds(3))
+            let before = world.network.dials.totalCount
+            world.run(for: .seconds(4))
+            let dials = world.network.dials.totalCount - before
+            // Each of two nodes dials at most eight times for consensus, and eight times for reports.
+            XCTAssertTrue(losesPower ? dials <= 32 : dials > 26, "\(dials) dials")
+            XCTAssertEqual(world.violations, [])
+        }
     }
 
-    @Test(arguments: [FaultKind.suspension, .pause]) func suspendedMachineReceivesPacketsLater(kind: FaultKind) {
-        let (world, leader, follower) = world(25) { plan in
-            plan.faults = [
-                Fault(number: 1, kind: kind, at: 4_000, lasts: 900, target: .follower(0), strength: 0)
-            ]
+    func testSuspendedMachineReceivesPacketsLater() {
+        forEachCase([FaultKind.suspension, .pause]) { (kind: FaultKind) in
+            let (world, leader, follower) = world(25) { plan in
+                plan.faults = [
+                    Fault(number: 1, kind: kind, at: 4_000, lasts: 900, target: .follower(0), strength: 0)
+                ]
+            }
+            guard world.now < 4_000_000_000 else { return }
+            world.run(for: .milliseconds(4_000 - Int64(world.now / 1_000_000) + 1_500))
+            // The suspension is too short to lose a connection.
+            assertAll(world.nodes) { $0.id == leader.id || isLinked(leader, to: $0) }
+            XCTAssertEqual(world.statistics.lostPackets, 0)
+            XCTAssertTrue(follower.isUp)
+            XCTAssertEqual(world.violations, [])
         }
-        guard world.now < 4_000_000_000 else { return }
-        world.run(for: .milliseconds(4_000 - Int64(world.now / 1_000_000) + 1_500))
-        // The suspension is too short to lose a connection.
-        #expect(world.nodes.allSatisfy { $0.id == leader.id || isLinked(leader, to: $0) })
-        #expect(world.statistics.lostPackets == 0 && follower.isUp)
-        #expect(world.violations == [])
     }
 
     /// Packets for a suspended machine are sent again, and arrive after packets that were in transit.
-    @Test func suspensionPreservesStreamOrder() throws {
+    func testSuspensionPreservesStreamOrder() throws {
         let (world, _, _) = world(28) { $0.watching = WatchPlan() }
         let client = world.addClient()
         world.run(for: .seconds(2))
-        let link = try #require(world.network.links.lastIndex { $0.isStream && $0.sides[0].isOpen })
+        let link = try XCTUnwrap(world.network.links.lastIndex { $0.isStream && $0.sides[0].isOpen })
         world.pause(client, for: .seconds(60))
         let packets: [[UInt8]] = [[1, 1, 1], [2, 2, 2]]
         world.transmit(link, 0, packets[0])
@@ -101,25 +107,28 @@ struct ConnectionTests {
         let arrived = client.inbox.compactMap { input -> [UInt8]? in
             if case .received(_, let bytes) = input, packets.contains(bytes) { bytes } else { nil }
         }
-        #expect(arrived == packets)
+        XCTAssertEqual(arrived, packets)
     }
 
     /// Faults with an odd number delay packets, those with an even number lose them.
-    @Test(arguments: [1, 2]) func splitLosesOrDelaysPackets(number: Int) {
-        let (world, _, _) = world(26) { plan in
-            plan.faults = [
-                Fault(number: number, kind: .split, at: 4_000, lasts: 400, target: .processIndices([0]), strength: 0)
-            ]
+    func testSplitLosesOrDelaysPackets() {
+        forEachCase([1, 2]) { number in
+            let (world, _, _) = world(26) { plan in
+                plan.faults = [
+                    Fault(
+                        number: number, kind: .split, at: 4_000, lasts: 400, target: .processIndices([0]), strength: 0)
+                ]
+            }
+            guard world.now < 4_000_000_000 else { return }
+            world.run(for: .milliseconds(4_000 - Int64(world.now / 1_000_000) + 3_000))
+            XCTAssertEqual((world.statistics.lostPackets == 0), (number == 1))
+            XCTAssertEqual(world.violations, [])
         }
-        guard world.now < 4_000_000_000 else { return }
-        world.run(for: .milliseconds(4_000 - Int64(world.now / 1_000_000) + 3_000))
-        #expect((world.statistics.lostPackets == 0) == (number == 1))
-        #expect(world.violations == [])
     }
 }
 
 /// Connections whose peer does not read.
-struct FlowTests {
+final class FlowTests: XCTestCase {
     private func world(_ systemBytes: Int, _ queueBytes: Int) -> (World, SimulatedNode, SimulatedNode) {
         var plan = Plan(seed: 27)
         plan.network.systemBytes = systemBytes
@@ -139,54 +148,55 @@ struct FlowTests {
         }
     }
 
-    @Test func outputWaitsForSocketBufferSpace() {
+    func testOutputWaitsForSocketBufferSpace() {
         let (world, leader, follower) = world(512, 1 << 20)
         world.pause(follower, for: .milliseconds(900))
         world.run(for: .milliseconds(800))
-        #expect(world.statistics.shortWrites > 0)
-        #expect(waiting(world, leader.processIndex).contains { $0 > 0 })
-        #expect(world.run(for: .seconds(2)) { waiting(world, leader.processIndex).allSatisfy { $0 == 0 } })
-        #expect(world.statistics.overflows == 0 && leader.replica?.connectedPeers.count == 2)
-        #expect(world.violations == [])
+        XCTAssertGreaterThan(world.statistics.shortWrites, 0)
+        assertAny(waiting(world, leader.processIndex)) { $0 > 0 }
+        XCTAssertTrue(world.run(for: .seconds(2)) { waiting(world, leader.processIndex).allSatisfy { $0 == 0 } })
+        XCTAssertEqual(world.statistics.overflows, 0)
+        XCTAssertEqual(leader.replica?.connectedPeers.count, 2)
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func connectionToAStalledReaderIsClosed() {
+    func testConnectionToAStalledReaderIsClosed() {
         let (world, _, follower) = world(256, 1_024)
         world.pause(follower, for: .milliseconds(1_400))
         world.run(for: .milliseconds(1_300))
-        #expect(world.statistics.overflows > 0)
-        #expect(world.run(for: .seconds(5)) { follower.replica?.connectedPeers.count == 2 })
-        #expect(world.violations == [])
+        XCTAssertGreaterThan(world.statistics.overflows, 0)
+        XCTAssertTrue(world.run(for: .seconds(5)) { follower.replica?.connectedPeers.count == 2 })
+        XCTAssertEqual(world.violations, [])
     }
 
     /// A process reads again when most of its output is sent, and loses nothing.
-    @Test func deferredInputIsDeliveredLater() {
+    func testDeferredInputIsDeliveredLater() {
         let world = World(Plan(seed: 28))
         let (one, other) = (world.nodes[0], world.nodes[1])
         world.startAll()
         world.run(for: .seconds(2)) { one.replica?.connectedPeers.contains(other.id) == true }
         guard let slot = world.network.slots[0].firstIndex(where: { $0 != nil }),
             let entry = world.network.slots[0][slot]
-        else { return #expect(Bool(false), "there is a connection") }
+        else { return XCTAssertTrue(Bool(false), "there is a connection") }
         let connection = world.network.links[entry.link].sides[entry.side].connection
         world.network.links[entry.link].sides[entry.side].flow.recordWrite(remainingBytes: 3 << 20)
-        #expect(world.read(0, connection, [1, 2], unconsumed: 0) == nil)
-        #expect(world.read(0, connection, [3], unconsumed: 0) == nil)
+        XCTAssertNil(world.read(0, connection, [1, 2], unconsumed: 0))
+        XCTAssertNil(world.read(0, connection, [3], unconsumed: 0))
         world.network.links[entry.link].sides[entry.side].flow.recordWrite(remainingBytes: 0)
-        #expect(world.read(0, connection, [], unconsumed: 0) == [1, 2, 3])
+        XCTAssertEqual(world.read(0, connection, [], unconsumed: 0), [1, 2, 3])
     }
 }
 
-struct FaultTimeTests {
+final class FaultTimeTests: XCTestCase {
     /// There is no leader when the fault begins, so it affects the first one.
-    @Test func leaderFaultWaitsForALeader() {
+    func testLeaderFaultWaitsForALeader() {
         var plan = Plan(seed: 29)
         plan.faults = [Fault(number: 1, kind: .crash, at: 0, lasts: 500, target: .leader)]
         let world = World(plan)
         world.startAll()
         world.run(for: .milliseconds(10))
-        #expect(world.statistics.faults == 0)
-        #expect(world.run(for: .seconds(3)) { world.statistics.faults == 1 })
-        #expect(world.violations == [])
+        XCTAssertEqual(world.statistics.faults, 0)
+        XCTAssertTrue(world.run(for: .seconds(3)) { world.statistics.faults == 1 })
+        XCTAssertEqual(world.violations, [])
     }
 }

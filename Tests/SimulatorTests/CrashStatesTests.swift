@@ -1,12 +1,15 @@
 import DiskSimulator
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// Every state that a crash can leave of a small journal. `simulate crash-states` covers larger ones.
-struct CrashStatesTests {
-    @Test func interruptedEnumerationSaysSo() {
+final class CrashStatesTests: XCTestCase {
+    func testInterruptedEnumerationSaysSo() {
         let report = CrashStates.run(.small, isOver: { true })
-        #expect(report.wasInterrupted && report.writePoints == 0 && report.violations == [])
+        XCTAssertTrue(report.wasInterrupted)
+        XCTAssertEqual(report.writePoints, 0)
+        XCTAssertEqual(report.violations, [])
     }
 
     #if DEBUG
@@ -16,22 +19,29 @@ struct CrashStatesTests {
     #endif
 
     /// The command `simulate crash-states` does the same for larger journals.
-    @Test(.enabled(if: isOptimized, "takes 20 seconds in an unoptimised build")) func smallJournalSurvivesEveryCrash() {
+    func testSmallJournalSurvivesEveryCrash() throws {
+        try XCTSkipUnless(Self.isOptimized, "takes 20 seconds in an unoptimised build")
         let report = CrashStates.run(.small)
-        #expect(report.violations == [])
-        #expect(report.limitedWritePoints == 0 && report.writePoints > 5 && report.maxInterruptions >= 3)
-        #expect(report.states > 5_000 && report.distinct > 300, "\(report)")
+        XCTAssertEqual(report.violations, [])
+        XCTAssertEqual(report.limitedWritePoints, 0)
+        XCTAssertGreaterThan(report.writePoints, 5)
+        XCTAssertGreaterThanOrEqual(report.maxInterruptions, 3)
+        XCTAssertGreaterThan(report.states, 5_000, "\(report)")
+        XCTAssertGreaterThan(report.distinct, 300, "\(report)")
     }
 
-    @Test(arguments: [DiskCall.sync, .syncDirectory]) func lyingDiskIsDetected(call: DiskCall) {
-        var disk = SimulatedDisk()
-        disk.script.ignoredCall = call
-        let report = CrashStates.run(.small, on: disk)
-        #expect(!report.violations.isEmpty)
+    func testLyingDiskIsDetected() {
+        forEachCase([DiskCall.sync, .syncDirectory]) { (call: DiskCall) in
+            var disk = SimulatedDisk()
+            disk.script.ignoredCall = call
+            let report = CrashStates.run(.small, on: disk)
+            XCTAssertFalse(report.violations.isEmpty)
+        }
     }
 
-    @Test func workloadNamesAreUnique() {
+    func testWorkloadNamesAreUnique() {
         let names = CrashWorkload.all.map(\.name)
-        #expect(Set(names).count == names.count && names.count >= 10)
+        XCTAssertEqual(Set(names).count, names.count)
+        XCTAssertGreaterThanOrEqual(names.count, 10)
     }
 }

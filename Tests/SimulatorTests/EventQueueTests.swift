@@ -1,11 +1,12 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
-struct EventQueueTests {
+final class EventQueueTests: XCTestCase {
     /// Events come in the order of their times, and those of the same time in the order of scheduling.
-    @Test func eventsAreOrdered() {
+    func testEventsAreOrdered() {
         var random = RandomSource(seed: 7)
         var queue = EventQueue<Int>()
         var expected: [(time: UInt64, event: Int)] = []
@@ -15,10 +16,12 @@ struct EventQueueTests {
             let position = expected.firstIndex { $0.time > time } ?? expected.count
             expected.insert((time, event), at: position)
             guard random.chance(2, in: 5) else { continue }
-            #expect(queue.nextTime == expected[0].time)
-            #expect(queue.next()?.event == expected.removeFirst().event)
+            XCTAssertEqual(queue.nextTime, expected[0].time)
+            XCTAssertEqual(queue.next()?.event, expected.removeFirst().event)
         }
-        while let next = queue.next() { #expect(next.event == expected.removeFirst().event) }
-        #expect(expected.isEmpty && queue.isEmpty && queue.nextTime == nil)
+        while let next = queue.next() { XCTAssertEqual(next.event, expected.removeFirst().event) }
+        assertEmpty(expected)
+        XCTAssertTrue(queue.isEmpty)
+        XCTAssertNil(queue.nextTime)
     }
 }

@@ -1,11 +1,12 @@
 import LeaseholdBase
 import LeaseholdReplica
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Processor time, and many clients through a failover.
-struct FailoverTests {
+final class FailoverTests: XCTestCase {
     /// Twenty TLS clients with a short TTL, and one kill.
     private static func plan(percent: Int, clientWeight: Int) -> Plan {
         var processor = ProcessorPlan()
@@ -16,22 +17,24 @@ struct FailoverTests {
         return plan
     }
 
-    @Test func clientsKeepTheirLeasesThroughAFailover() throws {
+    func testClientsKeepTheirLeasesThroughAFailover() throws {
         let report = Run(Self.plan(percent: 50, clientWeight: 20)).run()
-        #expect(report.verdict == .passed, "\(report.violations)")
-        #expect(report.failovers.map(\.holders) == [20, 20] && report.failovers.map(\.elections) == [1, 1])
-        let margin = try #require(report.failovers.last?.smallestMargin)
-        #expect(margin > .zero && margin < .seconds(3))
+        XCTAssertEqual(report.verdict, .passed, "\(report.violations)")
+        XCTAssertEqual(report.failovers.map(\.holders), [20, 20])
+        XCTAssertEqual(report.failovers.map(\.elections), [1, 1])
+        let margin = try XCTUnwrap(report.failovers.last?.smallestMargin)
+        XCTAssertGreaterThan(margin, .zero)
+        XCTAssertLessThan(margin, .seconds(3))
     }
 
     /// Two of the three nodes are down for longer than the TTL.
-    @Test func lostLeasesAreReported() {
+    func testLostLeasesAreReported() {
         var plan = Self.plan(percent: 50, clientWeight: 20)
         plan.killLeaders([.crash, .crash], every: 6_000, downtime: 14_000)
-        #expect(Run(plan).run().violations.first?.property == 46)
+        XCTAssertEqual(Run(plan).run().violations.first?.property, 46)
     }
 
-    @Test func packetsLeaveAfterTheWorkBeforeThem() throws {
+    func testPacketsLeaveAfterTheWorkBeforeThem() throws {
         var plan = Plan(seed: 1)
         plan.processor = ProcessorPlan()
         plan.processor?.percent = 25
@@ -39,47 +42,53 @@ struct FailoverTests {
         world.startAll()
         world.run(for: .seconds(2))
         let node = world.nodes[0]
-        let slot = try #require(world.network.slots[0].compactMap(\.self).first)
+        let slot = try XCTUnwrap(world.network.slots[0].compactMap(\.self).first)
         let connection = world.network.links[slot.link].sides[slot.side].connection
         let start = max(world.now, node.busyUntil)
         for _ in 0..<1_000 { node.processor?.chargeWrite(to: connection, world) }
-        #expect(node.busyUntil == start + 4 * 1_000 * ProcessorCosts.write)
+        XCTAssertEqual(node.busyUntil, start + 4 * 1_000 * ProcessorCosts.write)
         world.send(from: 0, connection, [0])
-        #expect(world.network.links[slot.link].sides[1 - slot.side].lastArrival > node.busyUntil)
+        XCTAssertGreaterThan(world.network.links[slot.link].sides[1 - slot.side].lastArrival, node.busyUntil)
     }
 
-    @Test func readyConnectionsTakeTurnsWithTheListener() {
+    func testReadyConnectionsTakeTurnsWithTheListener() {
         let ids = (0..<5).map { ConnectionID(slot: $0, generation: 1) }
         var ready = ReadyConnections()
         ready.append(.received(ids[0], [1]))
         for id in ids[1...3] { ready.append(.accepted(id, .client, as: .anonymous)) }
         ready.append(.received(ids[4], [1]))
         ready.append(.closed(ids[0]))
-        #expect(ready.poll(maxEvents: 2, maxAccepts: 2).map(\.count) == [2, 1, 1])
-        #expect(ready.backlogCount == 1)
+        XCTAssertEqual(ready.poll(maxEvents: 2, maxAccepts: 2).map(\.count), [2, 1, 1])
+        XCTAssertEqual(ready.backlogCount, 1)
         guard case .received(ids[4], _)? = ready.poll(maxEvents: 1, maxAccepts: 2).first?.first else {
-            Issue.record("the listener has overtaken a connection")
+            XCTFail("the listener has overtaken a connection")
             return
         }
-        #expect(ready.poll(maxEvents: 2, maxAccepts: 2).count == 1 && ready.isEmpty)
+        XCTAssertEqual(ready.poll(maxEvents: 2, maxAccepts: 2).count, 1)
+        XCTAssertTrue(ready.isEmpty)
     }
 
-    @Test func endedConnectionDoesNotAffectItsSuccessor() {
+    func testEndedConnectionDoesNotAffectItsSuccessor() {
         let (old, new) = (ConnectionID(slot: 3, generation: 1), ConnectionID(slot: 3, generation: 2))
         var map = ConnectionMap<Int>()
         map[old] = 1
         map[new] = 2
         map[old] = nil
-        #expect(map[old] == nil && map[new] == 2)
+        XCTAssertNil(map[old])
+        XCTAssertEqual(map[new], 2)
     }
 
-    @Test(arguments: [(0, 1, 30, [Int]()), (1, 1, 30, [46]), (0, 2, 30, [47]), (0, 1, 31, [48])])
-    func figuresAreChecked(losses: Int, elections: Int, dials: Int, properties: [Int]) {
-        var figures = FailoverFigures(
-            fault: Fault(number: 1, kind: .crash, at: 0, lasts: 1, target: .leader), clients: 10)
-        (figures.losses, figures.elections, figures.dials) = (losses, elections, dials)
-        var findings = Findings()
-        figures.check(&findings)
-        #expect(findings.violations.map(\.property) == properties)
+    func testFiguresAreChecked() {
+        let cases: [(losses: Int, elections: Int, dials: Int, properties: [Int])] = [
+            (0, 1, 30, [Int]()), (1, 1, 30, [46]), (0, 2, 30, [47]), (0, 1, 31, [48]),
+        ]
+        forEachCase(cases) { losses, elections, dials, properties in
+            var figures = FailoverFigures(
+                fault: Fault(number: 1, kind: .crash, at: 0, lasts: 1, target: .leader), clients: 10)
+            (figures.losses, figures.elections, figures.dials) = (losses, elections, dials)
+            var findings = Findings()
+            figures.check(&findings)
+            XCTAssertEqual(findings.violations.map(\.property), properties)
+        }
     }
 }

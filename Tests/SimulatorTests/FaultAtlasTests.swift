@@ -3,10 +3,11 @@ import LeaseholdBase
 import LeaseholdJournal
 import Raft
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// Which data may be damaged, and how nodes react.
-struct FaultAtlasTests {
+final class FaultAtlasTests: XCTestCase {
     /// The recovered log.
     struct RecoveredLog: JournalVisitor, Equatable {
         var entries: [UInt64] = []
@@ -71,37 +72,42 @@ struct FaultAtlasTests {
         return (disk, found)
     }
 
-    @Test(arguments: [DamageKind.rot, .lostWrite, .misdirectedWrite], [false, true])
-    func damagedNodeReportsItAndOthersKeepTheirData(kind: DamageKind, sealed: Bool) throws {
-        let (whole, expected) = try makeJournal(batches: 60, sealed: sealed)
-        var (reported, harmless, refused) = (0, 0, 0)
-        for seed in 0..<100 as Range<UInt64> {
-            var disk = SimulatedDisk(choices: SeededChoices(seed: seed), nodeIndex: 1)
-            disk.copyContents(of: whole)
-            var atlas = FaultAtlas(protecting: [0, 2])
-            guard disk.damage(kind, isVisible: seed % 2 == 0, &atlas, at: 5) else {
-                refused += 1
-                continue
+    func testDamagedNodeReportsItAndOthersKeepTheirData() {
+        forEachCase([DamageKind.rot, .lostWrite, .misdirectedWrite], [false, true]) {
+            (kind: DamageKind, sealed: Bool) in
+            let (whole, expected) = try makeJournal(batches: 60, sealed: sealed)
+            var (reported, harmless, refused) = (0, 0, 0)
+            for seed in 0..<100 as Range<UInt64> {
+                var disk = SimulatedDisk(choices: SeededChoices(seed: seed), nodeIndex: 1)
+                disk.copyContents(of: whole)
+                var atlas = FaultAtlas(protecting: [0, 2])
+                guard disk.damage(kind, isVisible: seed % 2 == 0, &atlas, at: 5) else {
+                    refused += 1
+                    continue
+                }
+                try require(disk.isDamaged)
+                try requireEqual(atlas.isDamaged(1), !atlas.entries.isEmpty)
+                var repaired = disk.durableCopy(repaired: true)
+                try requireEqual(try recover(&repaired).1, expected)
+                disk.losePower()
+                do throws(JournalError) {
+                    let found = try recover(&disk).1
+                    harmless += 1
+                    XCTAssertEqual(found, expected, "seed \(seed): \(atlas.entries)")
+                    XCTAssertFalse(atlas.isDamaged(1), "seed \(seed): \(atlas.entries)")
+                } catch {
+                    reported += 1
+                    try require(atlas.explains(error, of: 1), "seed \(seed): \(error) \(atlas.entries)")
+                    try require(!atlas.explains(error, of: 0))
+                }
             }
-            try #require(disk.isDamaged && atlas.isDamaged(1) == !atlas.entries.isEmpty)
-            var repaired = disk.durableCopy(repaired: true)
-            try #require(try recover(&repaired).1 == expected)
-            disk.losePower()
-            do throws(JournalError) {
-                let found = try recover(&disk).1
-                harmless += 1
-                #expect(found == expected && !atlas.isDamaged(1), "seed \(seed): \(atlas.entries)")
-            } catch {
-                reported += 1
-                try #require(atlas.explains(error, of: 1), "seed \(seed): \(error) \(atlas.entries)")
-                try #require(!atlas.explains(error, of: 0))
-            }
+            XCTAssertGreaterThan(reported, 40, "\(reported) reported, \(harmless) harmless, \(refused) refused")
+            XCTAssertLessThan(refused, 10, "\(reported) reported, \(harmless) harmless, \(refused) refused")
+            XCTAssertEqual((harmless > 8), (kind == .rot))
         }
-        #expect(reported > 40 && refused < 10, "\(reported) reported, \(harmless) harmless, \(refused) refused")
-        #expect((harmless > 8) == (kind == .rot))
     }
 
-    @Test func majorityIsNeverDamaged() throws {
+    func testMajorityIsNeverDamaged() throws {
         let (whole, expected) = try makeJournal(batches: 20, sealed: true)
         for seed in 0..<100 as Range<UInt64> {
             var disk = SimulatedDisk(choices: SeededChoices(seed: seed), nodeIndex: 1)
@@ -109,15 +115,15 @@ struct FaultAtlasTests {
             var atlas = FaultAtlas(protecting: [0, 1])
             for kind in DamageKind.allCases {
                 let isHit = disk.damage(kind, isVisible: true, &atlas, at: 5)
-                try #require(!isHit || kind == .rot)
+                try require(!isHit || kind == .rot)
             }
-            try #require(atlas.entries.isEmpty)
+            try require(atlas.entries.isEmpty)
             disk.losePower()
-            try #require(try recover(&disk).1 == expected)
+            try requireEqual(try recover(&disk).1, expected)
         }
     }
 
-    @Test func onlyBatchIsNotDamagedBeforeItsSyncMarker() throws {
+    func testOnlyBatchIsNotDamagedBeforeItsSyncMarker() throws {
         for sealed in [false, true] {
             let (whole, _) = try makeJournal(batches: 1, sealed: sealed)
             var hits = 0
@@ -127,25 +133,26 @@ struct FaultAtlasTests {
                 var atlas = FaultAtlas(protecting: [0, 2])
                 if disk.damage(.lostWrite, isVisible: true, &atlas, at: 5) { hits += 1 }
             }
-            #expect((hits > 0) == sealed)
+            XCTAssertEqual((hits > 0), sealed)
         }
     }
 
     /// The new directory has files with the same names. Their damage must not be expected again.
-    @Test func wipeRemovesRecordedDamage() throws {
+    func testWipeRemovesRecordedDamage() throws {
         let (whole, _) = try makeJournal(batches: 60, sealed: true)
         var disk = SimulatedDisk(choices: SeededChoices(seed: 1), nodeIndex: 1)
         disk.copyContents(of: whole)
         var atlas = FaultAtlas(protecting: [0, 2])
-        #expect(disk.damage(.lostWrite, isVisible: true, &atlas, at: 5) && atlas.isDamaged(1))
-        let file = try #require(atlas.entries.first?.file)
-        #expect(disk.damage(.wipe, isVisible: true, &atlas, at: 6))
-        #expect(atlas.entries.map(\.kind) == [.wipe])
-        #expect(!atlas.explains(.corrupt(file: file, offset: 0, reason: ""), of: 1))
+        XCTAssertTrue(disk.damage(.lostWrite, isVisible: true, &atlas, at: 5))
+        XCTAssertTrue(atlas.isDamaged(1))
+        let file = try XCTUnwrap(atlas.entries.first?.file)
+        XCTAssertTrue(disk.damage(.wipe, isVisible: true, &atlas, at: 6))
+        XCTAssertEqual(atlas.entries.map(\.kind), [.wipe])
+        XCTAssertFalse(atlas.explains(.corrupt(file: file, offset: 0, reason: ""), of: 1))
     }
 
     /// Otherwise a journal without a sync marker would never be tested.
-    @Test func idleNodeMustDetectDamageToItsLastBatch() throws {
+    func testIdleNodeMustDetectDamageToItsLastBatch() throws {
         let (whole, _) = try makeJournal(batches: 1, sealed: false)
         var hits = 0
         for seed in 0..<100 as Range<UInt64> {
@@ -154,13 +161,15 @@ struct FaultAtlasTests {
             var atlas = FaultAtlas(protecting: [0, 2])
             if disk.damage(.lostWrite, isVisible: true, isIdle: true, &atlas, at: 5) { hits += 1 }
         }
-        #expect(hits > 50)
+        XCTAssertGreaterThan(hits, 50)
     }
 
-    @Test func wipeRemovesEverythingAndIsRecorded() throws {
+    func testWipeRemovesEverythingAndIsRecorded() throws {
         var (disk, _) = try makeJournal(batches: 5, sealed: true)
         var atlas = FaultAtlas(protecting: [0, 2])
-        #expect(disk.damage(.wipe, isVisible: true, &atlas, at: 5))
-        #expect(disk.fileNames.isEmpty && atlas.isDamaged(1) && !atlas.isDamaged(0))
+        XCTAssertTrue(disk.damage(.wipe, isVisible: true, &atlas, at: 5))
+        assertEmpty(disk.fileNames)
+        XCTAssertTrue(atlas.isDamaged(1))
+        XCTAssertFalse(atlas.isDamaged(0))
     }
 }

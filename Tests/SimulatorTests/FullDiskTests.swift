@@ -3,12 +3,13 @@ import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Full disks on some nodes, and their effect on new leases.
-struct FullDiskTests {
+final class FullDiskTests: XCTestCase {
     private func working(_ seed: UInt64) -> World {
         var plan = Plan(seed: seed)
         plan.disk.segmentBytes = 8_192
@@ -20,53 +21,55 @@ struct FullDiskTests {
     }
 
     private func leader(_ world: World) throws -> SimulatedNode {
-        try #require(world.nodes.first { $0.replica?.isLeader == true })
+        try XCTUnwrap(world.nodes.first { $0.replica?.isLeader == true })
     }
 
     /// Fills the disks and waits until the nodes notice.
     private func fill(_ nodes: [SimulatedNode], _ world: World) {
         for node in nodes { node.disk.faults.capacityBytes = 0 }
         let areLow = { nodes.allSatisfy { $0.replica?.journal.isDiskLow == true } }
-        #expect(world.run(for: .seconds(60), until: areLow))
+        XCTAssertTrue(world.run(for: .seconds(60), until: areLow))
         // The other nodes learn this with the next heartbeat.
         world.run(for: .seconds(1))
     }
 
     private func granted(_ world: World) -> Int { world.clients.reduce(0) { $0 + $1.counters.granted } }
 
-    @Test func fullDiskOfTheLeaderDoesNotBlockLeases() throws {
+    func testFullDiskOfTheLeaderDoesNotBlockLeases() throws {
         let world = working(1)
         let full = try leader(world)
         fill([full], world)
         for _ in 0..<2 {
             let before = granted(world)
             world.run(for: .seconds(5))
-            #expect(granted(world) > before)
+            XCTAssertGreaterThan(granted(world), before)
         }
         // Leadership moves once, to a node with free space.
         let next = try leader(world)
-        #expect(next.id != full.id && next.replica?.journal.isDiskLow == false)
+        XCTAssertNotEqual(next.id, full.id)
+        XCTAssertEqual(next.replica?.journal.isDiskLow, false)
         let term = next.replica?.raft.term
         world.run(for: .seconds(5))
-        #expect(next.replica?.raft.term == term && next.replica?.isLeader == true)
-        #expect(world.violations == [])
+        XCTAssertEqual(next.replica?.raft.term, term)
+        XCTAssertEqual(next.replica?.isLeader, true)
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test(arguments: [true, false]) func fullMajorityRefusesLeasesUntilThereIsSpace(
-        isLeaderFull: Bool
-    ) throws {
-        let world = working(4)
-        let first = try leader(world)
-        let followers = world.nodes.filter { $0.id != first.id }
-        let full = isLeaderFull ? [first, followers[0]] : followers
-        fill(full, world)
-        // Held leases can be renewed and released. Then nobody holds one.
-        world.run(for: .seconds(10))
-        let before = granted(world)
-        world.run(for: .seconds(5))
-        #expect(granted(world) == before)
-        for node in full { node.disk.faults.capacityBytes = nil }
-        #expect(world.run(for: .seconds(6)) { granted(world) > before })
-        #expect(world.violations == [])
+    func testFullMajorityRefusesLeasesUntilThereIsSpace() {
+        forEachCase([true, false]) { isLeaderFull in
+            let world = working(4)
+            let first = try leader(world)
+            let followers = world.nodes.filter { $0.id != first.id }
+            let full = isLeaderFull ? [first, followers[0]] : followers
+            fill(full, world)
+            // Held leases can be renewed and released. Then nobody holds one.
+            world.run(for: .seconds(10))
+            let before = granted(world)
+            world.run(for: .seconds(5))
+            XCTAssertEqual(granted(world), before)
+            for node in full { node.disk.faults.capacityBytes = nil }
+            XCTAssertTrue(world.run(for: .seconds(6)) { granted(world) > before })
+            XCTAssertEqual(world.violations, [])
+        }
     }
 }

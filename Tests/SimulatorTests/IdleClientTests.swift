@@ -1,10 +1,11 @@
 import LeaseholdBase
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
-struct IdleClientTests {
+final class IdleClientTests: XCTestCase {
     /// An idle connection receives nothing, so the client's view of the log becomes old.
-    @Test func longIdleClientGetsItsLease() {
+    func testLongIdleClientGetsItsLease() {
         var plan = Plan(seed: 9)
         plan.nodes = 1
         let world = World(plan)
@@ -15,8 +16,8 @@ struct IdleClientTests {
         // The first operation of one of them is an acquire.
         let clients = (0..<6).map { _ in world.addClient(workload) }
         world.run(for: .seconds(2_500)) { clients.contains { $0.counters.granted > 0 } }
-        #expect(world.violations == [])
-        #expect(clients.contains { $0.counters.granted > 0 })
-        #expect(clients.allSatisfy { $0.counters.notDone == 0 && $0.counters.outcomeUnknown == 0 })
+        XCTAssertEqual(world.violations, [])
+        assertAny(clients) { $0.counters.granted > 0 }
+        assertAll(clients) { $0.counters.notDone == 0 && $0.counters.outcomeUnknown == 0 }
     }
 }

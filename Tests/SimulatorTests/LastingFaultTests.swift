@@ -1,12 +1,13 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// The enumeration of lasting faults, its oracle, and the states that once stopped a cluster.
-struct LastingFaultTests {
+final class LastingFaultTests: XCTestCase {
     /// The states are generated here without symmetry.
-    @Test func everyStateOfThreeNodesIsEnumerated() {
+    func testEveryStateOfThreeNodesIsEnumerated() {
         let cases = Set(
             Enumeration.cases.filter { $0.nodes == 3 && !$0.isStaggered && $0.command == nil }.map { Set($0.faults) })
         var states: [[LastingFault]] = [[]]
@@ -16,33 +17,41 @@ struct LastingFaultTests {
         }
         for state in states {
             let isListed = [state, state.map { $0.permuted([0, 2, 1]) }].contains { cases.contains(Set($0)) }
-            #expect(isListed == Damage(subjects: state.map(\.subject)).leavesMajority(of: 0b111), "\(state)")
+            XCTAssertEqual(isListed, Damage(subjects: state.map(\.subject)).leavesMajority(of: 0b111), "\(state)")
         }
-        #expect(Set((0..<UInt64(Enumeration.count)).map(Enumeration.case)) == Set(Enumeration.cases))
+        XCTAssertEqual(Set((0..<UInt64(Enumeration.count)).map(Enumeration.case)), Set(Enumeration.cases))
     }
 
-    @Test(arguments: [([], 2), ([0b1], 1), ([0b11], 1), ([0b11, 0b1100], 0), ([0b1, 0b11], 1), ([1, 2, 4], 0)])
-    func toleranceFollowsFromTheFaults(subjects: [Int], tolerated: Int) {
-        #expect(Damage(subjects: subjects).failuresTolerated(by: 0b11111) == tolerated)
+    func testToleranceFollowsFromTheFaults() {
+        let cases: [(subjects: [Int], tolerated: Int)] = [
+            ([], 2), ([0b1], 1), ([0b11], 1), ([0b11, 0b1100], 0), ([0b1, 0b11], 1), ([1, 2, 4], 0),
+        ]
+        forEachCase(cases) { subjects, tolerated in
+            XCTAssertEqual(Damage(subjects: subjects).failuresTolerated(by: 0b11111), tolerated)
+        }
     }
 
-    @Test(arguments: [
-        Enumeration.Case(nodes: 3, faults: [.node(0, .hungDisk), .cut(0, 1)]),
-        Enumeration.Case(nodes: 5, faults: [.node(4, .hungDisk), .cut(0, 1), .cut(0, 2)]),
-        Enumeration.Case(nodes: 3, faults: [.node(1, .hungDisk)], command: .remove, targets: [2]),
-        Enumeration.Case(nodes: 3, faults: [.cut(1, 2)], command: .remove, targets: [0]),
-        Enumeration.Case(nodes: 3, faults: [.node(1, .hungDisk)], command: .backup),
-    ])
-    func healthyMajorityServes(state: Enumeration.Case) {
-        let report = Run(Plan(state, seed: 1)).run()
-        #expect(report.violations == [] && report.statistics.evaluations[53] == 1)
+    func testHealthyMajorityServes() {
+        let cases: [Enumeration.Case] = [
+            Enumeration.Case(nodes: 3, faults: [.node(0, .hungDisk), .cut(0, 1)]),
+            Enumeration.Case(nodes: 5, faults: [.node(4, .hungDisk), .cut(0, 1), .cut(0, 2)]),
+            Enumeration.Case(nodes: 3, faults: [.node(1, .hungDisk)], command: .remove, targets: [2]),
+            Enumeration.Case(nodes: 3, faults: [.cut(1, 2)], command: .remove, targets: [0]),
+            Enumeration.Case(nodes: 3, faults: [.node(1, .hungDisk)], command: .backup),
+        ]
+        forEachCase(cases) { state in
+            let report = Run(Plan(state, seed: 1)).run()
+            XCTAssertEqual(report.violations, [])
+            XCTAssertEqual(report.statistics.evaluations[53], 1)
+        }
     }
 
     /// Long election timeouts stand in for a cluster that recovers too late.
-    @Test func lateRecoveryIsAViolation() {
+    func testLateRecoveryIsAViolation() {
         var plan = Plan(Enumeration.Case(nodes: 3, faults: [.node(0, .hungDisk), .cut(0, 1)]), seed: 1)
         plan.process.electionTimeout = 2_600
         let report = Run(plan).run()
-        #expect(report.violations.first?.property == 53 && report.verdict == .liveness)
+        XCTAssertEqual(report.violations.first?.property, 53)
+        XCTAssertEqual(report.verdict, .liveness)
     }
 }

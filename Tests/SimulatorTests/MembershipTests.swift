@@ -5,12 +5,13 @@ import LeaseholdClientCore
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Snapshots and membership changes in scripted clusters.
-struct MembershipTests {
+final class MembershipTests: XCTestCase {
     private func world(_ nodes: Int, founders: Int, seed: UInt64 = 5) -> (World, SimulatedClient) {
         var plan = Plan(seed: seed)
         (plan.nodes, plan.core) = (nodes, Array(0..<nodes))
@@ -33,22 +34,22 @@ struct MembershipTests {
     }
 
     /// The automation would wait 30 s for the lost directory.
-    @Test func operatorReplacesALostDiskBeforeTheAutomation() throws {
+    func testOperatorReplacesALostDiskBeforeTheAutomation() throws {
         let (world, client) = world(3, founders: 3)
         world.run(for: .seconds(1))
-        let node = try #require(world.nodes.first { $0 !== world.leader })
+        let node = try XCTUnwrap(world.nodes.first { $0 !== world.leader })
         let lost = node.id
         world.loseDisk(of: node)
         world.start(node)
-        #expect(world.run(for: .seconds(5)) { node.replica?.raft.membershipRole == .learner })
+        XCTAssertTrue(world.run(for: .seconds(5)) { node.replica?.raft.membershipRole == .learner })
         world.run(for: .seconds(1))
         world.checks.automation.requestedRemovals = [lost]
         ask(MembershipChangeRequest(promote: [node.id], remove: [lost]), client, world)
-        #expect(world.run(for: .seconds(2)) { world.hasVoters([0, 1, 2]) })
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .seconds(2)) { world.hasVoters([0, 1, 2]) })
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func newNodeReadsALogThatBeginsAtTheWallClockFromTheLeadersJournal() throws {
+    func testNewNodeReadsALogThatBeginsAtTheWallClockFromTheLeadersJournal() throws {
         var plan = Plan(seed: 5)
         (plan.nodes, plan.core, plan.snapshots) = (4, [0, 1, 2, 3], nil)
         plan.declared = DeclaredPlan(list: [0, 1, 2], nodes: 4)
@@ -60,58 +61,60 @@ struct MembershipTests {
         world.run(for: .seconds(5))
         for node in world.nodes { world.declare([0, 1, 2, 3], on: node) }
         let committed = world.checks.committedIndex
-        #expect(committed > LogIndex(1 << 50))
-        #expect(world.run(for: .seconds(10)) { learner.replica?.appliedIndex ?? .zero > committed })
+        XCTAssertGreaterThan(committed, LogIndex(1 << 50))
+        XCTAssertTrue(world.run(for: .seconds(10)) { learner.replica?.appliedIndex ?? .zero > committed })
         world.run(for: .seconds(1))
-        #expect(!learner.isReady(at: world.now), "a learner is not ready")
+        XCTAssertFalse(learner.isReady(at: world.now), "a learner is not ready")
         world.crash(learner, losingPower: true)
         world.start(learner)
-        #expect(learner.replica?.raft.log.baseIndex == world.committedLog.baseIndex)
-        #expect(world.violations == [])
+        XCTAssertEqual(learner.replica?.raft.log.baseIndex, world.committedLog.baseIndex)
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func returningNodeInstallsASnapshot() throws {
+    func testReturningNodeInstallsASnapshot() throws {
         let (world, _) = world(3, founders: 3)
-        let away = try #require(world.nodes.first { $0 !== world.leader })
+        let away = try XCTUnwrap(world.nodes.first { $0 !== world.leader })
         world.crash(away, losingPower: false)
         let isReleased = { (world.leader?.replica?.raft.log.compactedPosition.index ?? .zero) > LogIndex(60) }
-        #expect(world.run(for: .seconds(60), until: isReleased))
+        XCTAssertTrue(world.run(for: .seconds(60), until: isReleased))
         world.start(away)
         let hasInstalled = { (away.replica?.counters.snapshotsInstalled ?? 0) > 0 }
-        #expect(world.run(for: .seconds(10), until: hasInstalled))
-        #expect(world.run(for: .seconds(5)) { away.replica?.appliedIndex == world.checks.committedIndex })
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .seconds(10), until: hasInstalled))
+        XCTAssertTrue(world.run(for: .seconds(5)) { away.replica?.appliedIndex == world.checks.committedIndex })
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func removedFollowerIsNotifiedAfterTheCommit() throws {
+    func testRemovedFollowerIsNotifiedAfterTheCommit() throws {
         let (world, client) = world(4, founders: 4)
-        let follower = try #require(world.nodes.first { $0 !== world.leader })
+        let follower = try XCTUnwrap(world.nodes.first { $0 !== world.leader })
         ask(MembershipChangeRequest(remove: [follower.id]), client, world)
-        #expect(world.run(for: .seconds(10)) { follower.replica?.marks.contains(.removalDetected) == true })
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .seconds(10)) { follower.replica?.marks.contains(.removalDetected) == true })
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func newNodeCanReplaceTheLeader() throws {
+    func testNewNodeCanReplaceTheLeader() throws {
         let (world, client) = world(4, founders: 3)
         let isReleased = { (world.leader?.replica?.raft.log.compactedPosition.index ?? .zero) > LogIndex(60) }
-        #expect(world.run(for: .seconds(60), until: isReleased))
+        XCTAssertTrue(world.run(for: .seconds(60), until: isReleased))
         let joining = world.nodes[3]
         for node in world.nodes { world.declare([0, 1, 2, 3], on: node) }
-        #expect(world.run(for: .seconds(10)) { joining.replica?.raft.membershipRole == .learner })
-        #expect((joining.replica?.counters.snapshotsInstalled ?? 0) == 1)
+        XCTAssertTrue(world.run(for: .seconds(10)) { joining.replica?.raft.membershipRole == .learner })
+        XCTAssertEqual((joining.replica?.counters.snapshotsInstalled ?? 0), 1)
         ask(MembershipChangeRequest(promote: [NodeID(4)]), client, world)
-        #expect(world.run(for: .seconds(10)) { joining.replica?.raft.membershipRole == .voter })
+        XCTAssertTrue(world.run(for: .seconds(10)) { joining.replica?.raft.membershipRole == .voter })
 
         // The other nodes still answer the removed leader, so it transfers leadership immediately.
-        let leader = try #require(world.leader)
-        let term = try #require(leader.replica?.raft.term)
+        let leader = try XCTUnwrap(world.leader)
+        let term = try XCTUnwrap(leader.replica?.raft.term)
         ask(MembershipChangeRequest(remove: [leader.id]), client, world)
         let isReplaced = { world.leader != nil && world.leader !== leader }
-        #expect(world.run(for: .milliseconds(400), until: isReplaced))
-        #expect(world.leader?.replica?.raft.term == term.next && !world.isMember(leader))
-        #expect(world.coverage.markNames.contains("raft.removedLeaderTransferred"))
+        XCTAssertTrue(world.run(for: .milliseconds(400), until: isReplaced))
+        XCTAssertEqual(world.leader?.replica?.raft.term, term.next)
+        XCTAssertFalse(world.isMember(leader))
+        assertContains(world.coverage.markNames, "raft.removedLeaderTransferred")
         world.run(for: .seconds(5))
-        #expect(world.leader?.replica?.raft.term == term.next && world.violations == [])
+        XCTAssertEqual(world.leader?.replica?.raft.term, term.next)
+        XCTAssertEqual(world.violations, [])
     }
 }
 

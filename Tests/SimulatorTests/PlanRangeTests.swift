@@ -1,10 +1,11 @@
 import Foundation
 import LeaseholdBase
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// Plans with extreme values are rejected or run without a trap.
-struct PlanRangeTests {
+final class PlanRangeTests: XCTestCase {
     static let extremes: [NSNumber] = [
         Int.min, Int.min + 1, -1 << 32, -1, 0, 1, 1 << 31, 1 << 40, 1 << 62, Int.max,
     ].map { NSNumber(value: $0) }
@@ -71,47 +72,52 @@ struct PlanRangeTests {
     private static let stride = 1
     #endif
 
-    @Test(arguments: Profile.allCases) func extremeValuesDoNotTrap(profile: Profile) throws {
-        let plan = Self.plan(profile)
-        #expect(plan.validationError == nil)
-        let value = try JSONSerialization.jsonObject(with: JSONEncoder().encode(plan))
-        var (refused, ran) = (0, 0)
-        for (index, path) in Self.numbers(value).enumerated() where index % Self.stride == 0 {
-            for number in Self.extremes {
-                let changed = Self.setting(path[...], of: value, to: number)
-                guard let data = try? JSONSerialization.data(withJSONObject: changed),
-                    let mutant = try? JSONDecoder().decode(Plan.self, from: data), mutant.validationError == nil
-                else {
-                    refused += 1
-                    continue
+    func testExtremeValuesDoNotTrap() {
+        forEachCase(Profile.allCases) { profile in
+            let plan = Self.plan(profile)
+            XCTAssertNil(plan.validationError)
+            let value = try JSONSerialization.jsonObject(with: JSONEncoder().encode(plan))
+            var (refused, ran) = (0, 0)
+            for (index, path) in Self.numbers(value).enumerated() where index % Self.stride == 0 {
+                for number in Self.extremes {
+                    let changed = Self.setting(path[...], of: value, to: number)
+                    guard let data = try? JSONSerialization.data(withJSONObject: changed),
+                        let mutant = try? JSONDecoder().decode(Plan.self, from: data), mutant.validationError == nil
+                    else {
+                        refused += 1
+                        continue
+                    }
+                    ran += 1
+                    XCTAssertGreaterThan(Self.run(mutant), 0)
                 }
-                ran += 1
-                #expect(Self.run(mutant) > 0)
             }
+            XCTAssertGreaterThan(refused, 100 / Self.stride, "\(refused) \(ran)")
+            XCTAssertGreaterThan(ran, 10 / Self.stride, "\(refused) \(ran)")
         }
-        #expect(refused > 100 / Self.stride && ran > 10 / Self.stride, "\(refused) \(ran)")
     }
 
     /// Uses both ends of every strength range with all kinds together.
-    @Test(arguments: [3, 5]) func extremeStrengthsDoNotTrap(nodes: Int) {
-        for isMost in [false, true] {
-            var plan = Plan(seed: 3)
-            plan.nodes = nodes
-            plan.core = Array(0..<nodes)
-            plan.faults = FaultKind.allCases.enumerated().map { position, kind in
-                let strength = isMost ? kind.strengthRange.upperBound : kind.strengthRange.lowerBound
-                let target = kind.category == "clients" ? nodes : position % nodes
-                return Fault(
-                    number: 1_000_000 - position, kind: kind, at: position * 4, lasts: 100,
-                    target: .processIndices([target]),
-                    strength: strength)
+    func testExtremeStrengthsDoNotTrap() {
+        forEachCase([3, 5]) { nodes in
+            for isMost in [false, true] {
+                var plan = Plan(seed: 3)
+                plan.nodes = nodes
+                plan.core = Array(0..<nodes)
+                plan.faults = FaultKind.allCases.enumerated().map { position, kind in
+                    let strength = isMost ? kind.strengthRange.upperBound : kind.strengthRange.lowerBound
+                    let target = kind.category == "clients" ? nodes : position % nodes
+                    return Fault(
+                        number: 1_000_000 - position, kind: kind, at: position * 4, lasts: 100,
+                        target: .processIndices([target]),
+                        strength: strength)
+                }
+                XCTAssertNil(plan.validationError)
+                XCTAssertGreaterThan(Self.run(plan), 20)
             }
-            #expect(plan.validationError == nil)
-            #expect(Self.run(plan) > 20)
         }
     }
 
-    @Test func repeatedClockJumpsDoNotOverflow() {
+    func testRepeatedClockJumpsDoNotOverflow() {
         var plan = Plan(seed: 3)
         plan.faults = (1...200).map { number in
             let kind = number % 2 == 0 ? FaultKind.wallJump : .steadyJump
@@ -119,14 +125,14 @@ struct PlanRangeTests {
                 number: number, kind: kind, at: number / 2, lasts: 0, target: .processIndices([0, 1, 2, 3]),
                 strength: kind.strengthRange.upperBound)
         }
-        #expect(plan.validationError == nil)
-        #expect(Self.run(plan) > 20)
+        XCTAssertNil(plan.validationError)
+        XCTAssertGreaterThan(Self.run(plan), 20)
     }
 
-    @Test func randomPlansAreValid() {
+    func testRandomPlansAreValid() {
         for seed in 0..<200 as Range<UInt64> {
             for profile in Profile.allCases {
-                #expect(Plan(profile: profile, seed: seed).validationError == nil)
+                XCTAssertNil(Plan(profile: profile, seed: seed).validationError)
             }
         }
     }

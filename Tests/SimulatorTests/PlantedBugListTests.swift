@@ -1,9 +1,10 @@
 import Foundation
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// The list of planted bugs, read as text because this build does not contain them.
-struct PlantedBugListTests {
+final class PlantedBugListTests: XCTestCase {
     static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent()
 
@@ -23,27 +24,28 @@ struct PlantedBugListTests {
         try matches(#"case (\w+) = "([a-z0-9-]+)""#, in: text("Sources/LeaseholdBase/Planted/PlantedBug.swift"))
     }
 
-    @Test func everyBugHasATrial() throws {
+    func testEveryBugHasATrial() throws {
         let trials = try Self.matches(
             #"case \.(\w+):\s+Trial\(\s*\[([\d, ]+)\],\s*((?:"\w+",\s*)+)seeds: (\d+),\s*"([^"]+)"\)"#,
             in: Self.text("Simulation/simulate/Mutants/PlantedBug+Trial.swift"))
         let bugs = try Self.bugs()
-        #expect(bugs.count >= 60)
-        #expect(trials.map { $0[0] } == bugs.map { $0[0] })
-        #expect(Set(bugs.map { $0[1] }).count == bugs.count)
+        XCTAssertGreaterThanOrEqual(bugs.count, 60)
+        XCTAssertEqual(trials.map { $0[0] }, bugs.map { $0[0] })
+        XCTAssertEqual(Set(bugs.map { $0[1] }).count, bugs.count)
         for trial in trials {
             let properties = trial[1].split(separator: ",").compactMap { Int($0.trimmingCharacters(in: .whitespaces)) }
-            #expect(
-                !properties.isEmpty && properties.allSatisfy { Property.all.map(\.number).contains($0) }, "\(trial)")
+            XCTAssertFalse(properties.isEmpty, "\(trial)")
+            assertAll(properties, "\(trial)") { Property.all.map(\.number).contains($0) }
             let profiles = trial[2].split { !$0.isLetter }.map(String.init)
-            #expect(!profiles.isEmpty && profiles.allSatisfy { Profile(rawValue: $0) != nil }, "\(trial)")
-            #expect((1...5_000).contains(Int(trial[3]) ?? 0), "\(trial)")
-            #expect(trial[4].count > 10, "\(trial)")
+            XCTAssertFalse(profiles.isEmpty, "\(trial)")
+            assertAll(profiles, "\(trial)") { Profile(rawValue: $0) != nil }
+            assertContains((1...5_000), Int(trial[3]) ?? 0, "\(trial)")
+            XCTAssertGreaterThan(trial[4].count, 10, "\(trial)")
         }
     }
 
     /// A listed bug that is planted nowhere could never be found.
-    @Test func everyBugIsPlanted() throws {
+    func testEveryBugIsPlanted() throws {
         var planted: Set<String> = []
         for folder in ["Sources", "Simulation"] {
             guard let walk = FileManager.default.enumerator(atPath: Self.root.appending(path: folder).path()) else {
@@ -55,6 +57,6 @@ struct PlantedBugListTests {
                 }
             }
         }
-        #expect(try Self.bugs().map { $0[0] }.filter { !planted.contains($0) } == [])
+        XCTAssertEqual(try Self.bugs().map { $0[0] }.filter { !planted.contains($0) }, [])
     }
 }

@@ -1,12 +1,13 @@
 import LeaseholdBase
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// The requests that every client must complete after healing, and the isolation of nodes.
-struct RecoveryProbeTests {
+final class RecoveryProbeTests: XCTestCase {
     private func working(_ seed: UInt64) -> (World, SimulatedClient) {
         let world = World(Plan(seed: seed))
         world.startAll()
@@ -16,26 +17,30 @@ struct RecoveryProbeTests {
         return (world, client)
     }
 
-    @Test(arguments: [true, false]) func probeCompletesEveryStep(isGranted: Bool) {
-        let (world, client) = working(1)
-        client.startProbe(isGranted ? RecoveryProbe.Step.allCases : RecoveryProbe.stepsWithoutGrants, world)
-        #expect(world.run(for: .seconds(2)) { client.probe?.isFinished == true })
-        #expect(client.probe?.failure == nil && client.probe?.remainingSteps == [])
-        // The client reads repeatedly until it has left the queue.
-        #expect(client.counters.completed >= (isGranted ? 6 : 5))
-        #expect(client.isIdle && client.manualClaims.isEmpty)
+    func testProbeCompletesEveryStep() {
+        forEachCase([true, false]) { isGranted in
+            let (world, client) = working(1)
+            client.startProbe(isGranted ? RecoveryProbe.Step.allCases : RecoveryProbe.stepsWithoutGrants, world)
+            XCTAssertTrue(world.run(for: .seconds(2)) { client.probe?.isFinished == true })
+            XCTAssertNil(client.probe?.failure)
+            XCTAssertEqual(client.probe?.remainingSteps, [])
+            // The client reads repeatedly until it has left the queue.
+            XCTAssertGreaterThanOrEqual(client.counters.completed, (isGranted ? 6 : 5))
+            XCTAssertTrue(client.isIdle)
+            assertEmpty(client.manualClaims)
+        }
     }
 
-    @Test func probeOutlastsAnOutage() {
+    func testProbeOutlastsAnOutage() {
         let (world, client) = working(2)
         world.cut([client.processIndex], Array(world.nodes.indices))
         client.startProbe(RecoveryProbe.Step.allCases, world)
-        #expect(!world.run(for: .seconds(15)) { client.probe?.isFinished == true })
+        XCTAssertFalse(world.run(for: .seconds(15)) { client.probe?.isFinished == true })
         world.cut([client.processIndex], Array(world.nodes.indices), false)
-        #expect(world.run(for: .seconds(30)) { client.probe?.remainingSteps == [] })
+        XCTAssertTrue(world.run(for: .seconds(30)) { client.probe?.remainingSteps == [] })
     }
 
-    @Test func clusterThatNeverAnswersFailsTheRecovery() {
+    func testClusterThatNeverAnswersFailsTheRecovery() {
         var plan = Plan(seed: 4)
         (plan.nodes, plan.core) = (1, [0])
         (plan.process.heartbeat, plan.process.electionTimeout) = (1_000, 5_000)
@@ -43,23 +48,27 @@ struct RecoveryProbeTests {
         world.network.listeners = []
         var recovery = RecoveryPhase(world: world)
         recovery.run()
-        #expect(recovery.livenessFailures.first?.contains("readFirst") == true)
-        #expect(world.statistics.recoveryTimes == [])
+        XCTAssertEqual(recovery.livenessFailures.first?.contains("readFirst"), true)
+        XCTAssertEqual(world.statistics.recoveryTimes, [])
     }
 
     /// The cluster continues with an isolated node, and the node returns.
-    @Test(arguments: NodeIsolation.allCases) func isolatedNodeReturns(way: NodeIsolation) throws {
-        let (world, client) = working(3)
-        let lost = try #require(world.nodes.first { $0.running?.replica.isLeader == true })
-        world.isolate(lost, way)
-        world.run(for: .seconds(5))
-        world.reconnect([lost])
-        client.startProbe(RecoveryProbe.Step.allCases, world)
-        #expect(world.run(for: .seconds(10)) { client.probe?.isFinished == true })
-        #expect(client.probe?.failure == nil && world.violations == [])
-        let together = world.run(for: .seconds(10)) {
-            world.nodes.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
+    func testIsolatedNodeReturns() {
+        forEachCase(NodeIsolation.allCases) { way in
+            let (world, client) = working(3)
+            let lost = try XCTUnwrap(world.nodes.first { $0.running?.replica.isLeader == true })
+            world.isolate(lost, way)
+            world.run(for: .seconds(5))
+            world.reconnect([lost])
+            client.startProbe(RecoveryProbe.Step.allCases, world)
+            XCTAssertTrue(world.run(for: .seconds(10)) { client.probe?.isFinished == true })
+            XCTAssertNil(client.probe?.failure)
+            XCTAssertEqual(world.violations, [])
+            let together = world.run(for: .seconds(10)) {
+                world.nodes.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
+            }
+            XCTAssertTrue(together)
+            XCTAssertEqual(world.manualBlocks, [])
         }
-        #expect(together && world.manualBlocks == [])
     }
 }

@@ -1,12 +1,13 @@
 import LeaseholdBase
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Nodes whose data directories are deleted or replaced while they run.
-struct ReplacedDirectoryTests {
+final class ReplacedDirectoryTests: XCTestCase {
     private func working(_ seed: UInt64, faults: [Fault] = []) -> World {
         var plan = Plan(seed: seed)
         (plan.core, plan.faults) = ([0, 1], faults)
@@ -17,28 +18,32 @@ struct ReplacedDirectoryTests {
         return world
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>) func nodeStopsWhenAnotherProcessReplacesItsSegment(seed: UInt64) {
-        let world = working(seed)
-        let node = world.nodes[Int(seed) % 3]
-        let life = node.startCount
-        world.startSecondProcess(on: node)
-        #expect(node.isDirectoryReplaced)
-        #expect(world.run(for: .seconds(3)) { !node.isUp })
-        #expect(node.exitReason?.contains("directoryReplaced") == true)
-        // The restarted node has everything that it had acknowledged.
-        #expect(world.run(for: .seconds(5)) { node.isUp && node.startCount > life && node.replica?.raft.leader != nil })
-        world.run(for: .seconds(2))
-        #expect(world.violations == [])
+    func testNodeStopsWhenAnotherProcessReplacesItsSegment() {
+        forEachCase(1...2 as ClosedRange<UInt64>) { seed in
+            let world = working(seed)
+            let node = world.nodes[Int(seed) % 3]
+            let life = node.startCount
+            world.startSecondProcess(on: node)
+            XCTAssertTrue(node.isDirectoryReplaced)
+            XCTAssertTrue(world.run(for: .seconds(3)) { !node.isUp })
+            XCTAssertEqual(node.exitReason?.contains("directoryReplaced"), true)
+            // The restarted node has everything that it had acknowledged.
+            XCTAssertTrue(
+                world.run(for: .seconds(5)) { node.isUp && node.startCount > life && node.replica?.raft.leader != nil })
+            world.run(for: .seconds(2))
+            XCTAssertEqual(world.violations, [])
+        }
     }
 
-    @Test func nodeStopsWhenItsDirectoryIsDeletedAndJoinsWithANewID() {
+    func testNodeStopsWhenItsDirectoryIsDeletedAndJoinsWithANewID() {
         let deletion = Fault(number: 1, kind: .deletedDirectory, at: 3_001, lasts: 0, target: .processIndices([2]))
         let world = working(1, faults: [deletion])
         let node = world.nodes[2]
-        #expect(world.run(for: .seconds(3)) { !node.isUp })
-        #expect(node.exitReason?.contains("directoryReplaced") == true)
+        XCTAssertTrue(world.run(for: .seconds(3)) { !node.isUp })
+        XCTAssertEqual(node.exitReason?.contains("directoryReplaced"), true)
         world.run(for: .seconds(10))
-        #expect(node.id == NodeID(4) && node.replica?.raft.membershipRole == .learner)
-        #expect(world.violations == [])
+        XCTAssertEqual(node.id, NodeID(4))
+        XCTAssertEqual(node.replica?.raft.membershipRole, .learner)
+        XCTAssertEqual(world.violations, [])
     }
 }

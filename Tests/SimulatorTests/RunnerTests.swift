@@ -1,14 +1,16 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// A command under `leasehold run` is dead before the next grant (property 49).
-struct RunnerTests {
-    private let world = World(Plan(seed: 1))
-    private let holder: SimulatedRunner
+final class RunnerTests: XCTestCase {
+    private var world: World!
+    private var holder: SimulatedRunner!
 
-    init() {
+    override func setUp() {
+        world = World(Plan(seed: 1))
         world.startAll()
         holder = world.addRunner(RunnerPlan())
         holder.hasFaults = false
@@ -21,16 +23,19 @@ struct RunnerTests {
         return world.run(for: .seconds(10)) { successor.command != nil }
     }
 
-    @Test(arguments: [true, false]) func eitherProcessEndsTheCommandInTime(pausesRunner: Bool) {
-        world.cut([holder.processIndex], Array(world.nodes.indices))
-        world.pause(pausesRunner ? holder : holder.guardian, for: .seconds(60))
-        #expect(runSuccessor())
-        #expect(world.violations == [] && world.findings.evaluations[49] == 1)
+    func testEitherProcessEndsTheCommandInTime() {
+        forEachCase([true, false]) { pausesRunner in
+            world.cut([holder.processIndex], Array(world.nodes.indices))
+            world.pause(pausesRunner ? holder : holder.guardian, for: .seconds(60))
+            XCTAssertTrue(runSuccessor())
+            XCTAssertEqual(world.violations, [])
+            XCTAssertEqual(world.findings.evaluations[49], 1)
+        }
     }
 
-    @Test func commandThatNobodyEndsIsAViolation() {
-        for process in [holder, holder.guardian] { world.pause(process, for: .seconds(60)) }
-        #expect(!runSuccessor())
-        #expect(world.violations.map(\.property) == [49])
+    func testCommandThatNobodyEndsIsAViolation() {
+        for process in [holder, holder.guardian] as [SimulatedProcess] { world.pause(process, for: .seconds(60)) }
+        XCTAssertFalse(runSuccessor())
+        XCTAssertEqual(world.violations.map(\.property), [49])
     }
 }

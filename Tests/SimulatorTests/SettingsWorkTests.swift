@@ -2,27 +2,29 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Changes of settings during a run.
-struct SettingsWorkTests {
-    @Test func randomSettingsAreKnown() {
+final class SettingsWorkTests: XCTestCase {
+    func testRandomSettingsAreKnown() {
         var (drawn, retentions) = (0, 0)
         for seed in 1...200 {
             let plan = Plan(profile: .swarm, seed: UInt64(seed))
-            #expect(plan.changes.allSatisfy { $0.isKnown && $0.client < plan.clients && $0.at < plan.faultDuration })
+            assertAll(plan.changes) { $0.isKnown && $0.client < plan.clients && $0.at < plan.faultDuration }
             drawn += plan.changes.isEmpty ? 0 : 1
             retentions += plan.changes.filter { $0.settings.contains { $0.key == SettingKey.retention.rawValue } }.count
-            #expect(plan.process.heartbeat * 5 <= plan.process.electionTimeout)
+            XCTAssertLessThanOrEqual(plan.process.heartbeat * 5, plan.process.electionTimeout)
             let timeouts = plan.network.distance == nil ? 150...500 : 500...1_500
-            #expect(timeouts.contains(plan.process.electionTimeout))
+            assertContains(timeouts, plan.process.electionTimeout)
         }
-        #expect(drawn > 60 && retentions > 60)
+        XCTAssertGreaterThan(drawn, 60)
+        XCTAssertGreaterThan(retentions, 60)
     }
 
-    @Test func trap24_requestsPastRetentionAreRefusedAndNeverRepeated() {
+    func testTrap24_requestsPastRetentionAreRefusedAndNeverRepeated() {
         var plan = Plan(seed: 3)
         plan.faultDuration = 15_000
         plan.changes = [
@@ -40,14 +42,15 @@ struct SettingsWorkTests {
                 target: .processIndices([plan.nodes + number % plan.clients]), strength: 0)
         }
         let report = Run(plan).run()
-        #expect(report.violations == [] && report.livenessFailures == [])
+        XCTAssertEqual(report.violations, [])
+        XCTAssertEqual(report.livenessFailures, [])
         let marks = report.coverage.markNames
         for mark in ["machine.requestBelowRetentionFloor", "machine.instanceForgotten", "machine.endedClaimForgotten"] {
-            #expect(marks.contains(mark))
+            assertContains(marks, mark)
         }
     }
 
-    @Test func stateLimitIsReachedAndRestored() {
+    func testStateLimitIsReachedAndRestored() {
         // A limit below the present state is refused, so it falls in steps as far as the state allows.
         let changes: [SettingsChange] = (0..<24).map { step in
             let limit = SettingsChange.Setting(key: SettingKey.stateBytes.rawValue, value: UInt64(6_912 - 256 * step))
@@ -57,14 +60,15 @@ struct SettingsWorkTests {
             var plan = Plan(seed: seed)
             (plan.faultDuration, plan.changes) = (8_000, changes)
             let report = Run(plan).run()
-            #expect(report.violations == [] && report.livenessFailures == [])
+            XCTAssertEqual(report.violations, [])
+            XCTAssertEqual(report.livenessFailures, [])
             if report.coverage.markNames.contains("machine.stateFull") { return }
         }
-        Issue.record("no run has reached the limit")
+        XCTFail("no run has reached the limit")
     }
 
     /// Regression: all requests of ten seconds had forbidden TTLs, and the simulator reported a stalled cluster.
-    @Test func progressIgnoresForbiddenTTLs() {
+    func testProgressIgnoresForbiddenTTLs() {
         var plan = Plan(profile: .quiet, seed: 1)
         plan.faultDuration = 30_000
         plan.faults = []
@@ -75,10 +79,11 @@ struct SettingsWorkTests {
         let shortest = SettingsChange.Setting(key: SettingKey.ttlMinimum.rawValue, value: 2_000_000_000)
         plan.changes = [SettingsChange(at: 500, client: 0, settings: [shortest])]
         let report = Run(plan).run()
-        #expect(report.violations == [] && report.livenessFailures == [])
+        XCTAssertEqual(report.violations, [])
+        XCTAssertEqual(report.livenessFailures, [])
     }
 
-    @Test func modelAndStateMachineRejectTheSameSettings() throws {
+    func testModelAndStateMachineRejectTheSameSettings() throws {
         var (machine, model, output) = (StateMachine(), ReferenceModel(), ApplyOutput())
         var sequence: UInt64 = 0
         func apply(_ changes: [SettingChange]) throws -> [Outcome?] {
@@ -96,11 +101,10 @@ struct SettingsWorkTests {
             return [output.outcome, model.apply(entry, bytes).outcome]
         }
         let invalid: [Outcome?] = [.refused(.settingInvalid), .refused(.settingInvalid)]
-        #expect(try apply([SettingChange(.claimsPerLease, 0)]) == invalid)
-        #expect(
-            try apply([SettingChange(.ttlMinimum, 2_000_000_000), SettingChange(.ttlMaximum, 1_000_000_000)]) == invalid
-        )
-        #expect(try apply([SettingChange(.claimsPerLease, 1)]) == [.settingsChanged, .settingsChanged])
-        #expect(machine.settings == model.settings)
+        XCTAssertEqual(try apply([SettingChange(.claimsPerLease, 0)]), invalid)
+        XCTAssertEqual(
+            try apply([SettingChange(.ttlMinimum, 2_000_000_000), SettingChange(.ttlMaximum, 1_000_000_000)]), invalid)
+        XCTAssertEqual(try apply([SettingChange(.claimsPerLease, 1)]), [.settingsChanged, .settingsChanged])
+        XCTAssertEqual(machine.settings, model.settings)
     }
 }

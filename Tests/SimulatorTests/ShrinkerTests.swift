@@ -1,8 +1,9 @@
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// A plan fails here if it contains certain faults or processes.
-struct ShrinkerTests {
+final class ShrinkerTests: XCTestCase {
     var plan: Plan {
         var plan = Plan(seed: 11)
         plan.profile = .swarm
@@ -24,49 +25,56 @@ struct ShrinkerTests {
     }
 
     func shrunk(violatedAt: Int? = nil, _ fails: @escaping (Plan) -> Bool) -> (plan: Plan, runs: Int) {
-        #expect(fails(plan))
+        XCTAssertTrue(fails(plan))
         var shrinker = Shrinker(plan, fails: fails)
         shrinker.shrink(violatedAt: violatedAt)
-        #expect(fails(shrinker.smallest))
+        XCTAssertTrue(fails(shrinker.smallest))
         return (shrinker.smallest, shrinker.runs)
     }
 
-    @Test func onlyRelevantFaultsRemain() {
+    func testOnlyRelevantFaultsRemain() {
         let (small, runs) = shrunk { plan in
             plan.faults.contains { $0.number == 7 && $0.lasts >= 100 }
                 && plan.faults.contains { $0.number == 40 && $0.strength >= 200 }
         }
-        #expect(small.faults.map(\.number) == [7, 40])
-        #expect(small.faults.map(\.lasts) == [100, 1] && small.faults.map(\.strength) == [1, 300])
-        #expect(
-            small.faults.allSatisfy {
-                if case .processIndices(let processIndices) = $0.target { processIndices.count == 1 } else { false }
-            })
-        #expect(small.clients <= 2 && small.work.names == 1 && small.nodes == 1)
-        #expect(small.network == NetworkPlan() && small.clocks == ClockPlan())
-        #expect(small.work.ttlAtMost == WorkPlan().ttlAtMost)
-        #expect(small.faultDuration > 20_000 && small.faultDuration < 21_000)
-        #expect(runs < 200)
+        XCTAssertEqual(small.faults.map(\.number), [7, 40])
+        XCTAssertEqual(small.faults.map(\.lasts), [100, 1])
+        XCTAssertEqual(small.faults.map(\.strength), [1, 300])
+        assertAll(small.faults) {
+            if case .processIndices(let processIndices) = $0.target { processIndices.count == 1 } else { false }
+        }
+        XCTAssertLessThanOrEqual(small.clients, 2)
+        XCTAssertEqual(small.work.names, 1)
+        XCTAssertEqual(small.nodes, 1)
+        XCTAssertEqual(small.network, NetworkPlan())
+        XCTAssertEqual(small.clocks, ClockPlan())
+        XCTAssertEqual(small.work.ttlAtMost, WorkPlan().ttlAtMost)
+        XCTAssertGreaterThan(small.faultDuration, 20_000)
+        XCTAssertLessThan(small.faultDuration, 21_000)
+        XCTAssertLessThan(runs, 200)
     }
 
-    @Test func independentFailureLosesAllFaults() {
+    func testIndependentFailureLosesAllFaults() {
         let (small, runs) = shrunk { $0.clients >= 3 && $0.nodes >= 3 && $0.faultDuration >= 1_000 }
-        #expect(small.faults.isEmpty && small.clients == 3 && small.nodes == 3)
-        #expect(small.faultDuration >= 1_000 && small.faultDuration <= 1_030)
-        #expect(small.core == [0, 1, 2])
-        #expect(runs < 60)
+        assertEmpty(small.faults)
+        XCTAssertEqual(small.clients, 3)
+        XCTAssertEqual(small.nodes, 3)
+        XCTAssertGreaterThanOrEqual(small.faultDuration, 1_000)
+        XCTAssertLessThanOrEqual(small.faultDuration, 1_030)
+        XCTAssertEqual(small.core, [0, 1, 2])
+        XCTAssertLessThan(runs, 60)
     }
 
-    @Test func faultsAfterTheViolationAreRemovedFirst() {
+    func testFaultsAfterTheViolationAreRemovedFirst() {
         let (small, _) = shrunk(violatedAt: 10_250) { plan in
             // Every earlier fault is needed.
             (0...20).allSatisfy { number in plan.faults.contains { $0.number == number } }
         }
-        #expect(small.faults.map(\.number) == Array(0...20))
-        #expect(small.faultDuration <= 10_251)
+        XCTAssertEqual(small.faults.map(\.number), Array(0...20))
+        XCTAssertLessThanOrEqual(small.faultDuration, 10_251)
     }
 
-    @Test func clientFaultsKeepTheirTargets() {
+    func testClientFaultsKeepTheirTargets() {
         var plan = plan
         plan.faults = [
             Fault(number: 1, kind: .clientPause, at: 1, lasts: 5, target: .processIndices([4, 6])),
@@ -76,18 +84,19 @@ struct ShrinkerTests {
         var shrinker = Shrinker(plan) { $0.clients >= 4 && $0.faults.contains { $0.number == 3 } && $0.nodes >= 3 }
         shrinker.shrink()
         // The second client has index 6 or higher at first, and index 4 with three nodes.
-        #expect(shrinker.smallest.nodes == 3 && shrinker.smallest.clients == 4)
-        #expect(shrinker.smallest.faults.map(\.number) == [3])
-        #expect(shrinker.smallest.faults[0].others == [5])
+        XCTAssertEqual(shrinker.smallest.nodes, 3)
+        XCTAssertEqual(shrinker.smallest.clients, 4)
+        XCTAssertEqual(shrinker.smallest.faults.map(\.number), [3])
+        XCTAssertEqual(shrinker.smallest.faults[0].others, [5])
     }
 
-    @Test func timeLimitReturnsTheSmallestPlan() {
+    func testTimeLimitReturnsTheSmallestPlan() {
         var left = 3
         var shrinker = Shrinker(plan, shouldStop: { left <= 0 }) { _ in
             left -= 1
             return true
         }
         shrinker.shrink()
-        #expect(shrinker.runs == 3)
+        XCTAssertEqual(shrinker.runs, 3)
     }
 }

@@ -1,39 +1,39 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Simulator
 
-struct SimulatedClockTests {
-    @Test func clockFollowsItsRateAndNeverGoesBack() {
+final class SimulatedClockTests: XCTestCase {
+    func testClockFollowsItsRateAndNeverGoesBack() {
         var clock = SimulatedClock(rate: 10_000, initialReading: 5)
-        #expect(clock.reading(at: 1_000_000_000).monotonic == MonotonicTime(1_010_000_005))
+        XCTAssertEqual(clock.reading(at: 1_000_000_000).monotonic, MonotonicTime(1_010_000_005))
         clock.setRate(-500_000, from: 1_000_000_000)
-        #expect(clock.reading(at: 1_000_000_000).monotonic == MonotonicTime(1_010_000_005))
-        #expect(clock.reading(at: 2_000_000_000).monotonic == MonotonicTime(1_510_000_005))
+        XCTAssertEqual(clock.reading(at: 1_000_000_000).monotonic, MonotonicTime(1_010_000_005))
+        XCTAssertEqual(clock.reading(at: 2_000_000_000).monotonic, MonotonicTime(1_510_000_005))
         clock.jump(by: 7, at: 2_000_000_000)
         clock.setRate(nil, from: 2_000_000_000)
-        #expect(clock.reading(at: 3_000_000_000).monotonic == MonotonicTime(2_520_000_012))
+        XCTAssertEqual(clock.reading(at: 3_000_000_000).monotonic, MonotonicTime(2_520_000_012))
     }
 
-    @Test func futureReadingTimeIsExact() {
+    func testFutureReadingTimeIsExact() {
         for rate in [-400_000, -9_999, -1, 0, 1, 9_999, 900_000] as [Int64] {
             let clock = SimulatedClock(rate: rate, initialReading: 1 << 50)
             let wanted = MonotonicTime(1 << 50 + 123_456_789)
             let at = clock.trueTime(of: wanted, after: 17)
-            #expect(clock.reading(at: at).monotonic >= wanted)
-            #expect(clock.reading(at: at - 2).monotonic < wanted)
+            XCTAssertGreaterThanOrEqual(clock.reading(at: at).monotonic, wanted)
+            XCTAssertLessThan(clock.reading(at: at - 2).monotonic, wanted)
         }
     }
 
     /// A fault that begins or ends during a suspension does not stop the clock permanently.
-    @Test func rateChangeEndsDuringSuspension() {
+    func testRateChangeEndsDuringSuspension() {
         var clock = SimulatedClock(rate: 0, initialReading: 0)
         clock.suspend(at: 100)
         clock.setRate(500_000, from: 150)
-        #expect(clock.reading(at: 200).monotonic == MonotonicTime(100))
-        #expect(clock.trueTime(of: MonotonicTime(101), after: 200) == .max)
+        XCTAssertEqual(clock.reading(at: 200).monotonic, MonotonicTime(100))
+        XCTAssertEqual(clock.trueTime(of: MonotonicTime(101), after: 200), .max)
         clock.setRate(nil, from: 250)
         clock.resume(at: 300)
-        #expect(clock.reading(at: 400).monotonic == MonotonicTime(200))
+        XCTAssertEqual(clock.reading(at: 400).monotonic, MonotonicTime(200))
     }
 }

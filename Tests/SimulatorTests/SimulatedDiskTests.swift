@@ -3,10 +3,11 @@ import LeaseholdBase
 import LeaseholdJournal
 import Raft
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// The effects of crashes and faults on the simulated disk.
-struct SimulatedDiskTests {
+final class SimulatedDiskTests: XCTestCase {
     private func bytes(_ count: Int, _ value: UInt8 = 7) -> [UInt8] { [UInt8](repeating: value, count: count) }
 
     private func written(_ disk: inout SimulatedDisk, _ content: [UInt8]) throws {
@@ -16,7 +17,7 @@ struct SimulatedDiskTests {
         try disk.syncDirectory("")
     }
 
-    @Test func crashKeepsSyncedData() throws {
+    func testCrashKeepsSyncedData() throws {
         var base = SimulatedDisk(choices: SeededChoices(seed: 3), nodeIndex: 1)
         try written(&base, bytes(2048))
         let later = bytes(1024, 9)
@@ -27,15 +28,16 @@ struct SimulatedDiskTests {
             var random = RandomSource(seed: seed)
             disk.losePower(&random)
             let found = disk.contents("file")
-            try #require(found.count == 2048)
-            try #require(found[..<512].allSatisfy { $0 == 7 } && found[1536...].allSatisfy { $0 == 7 })
+            try requireEqual(found.count, 2048)
+            try require(found[..<512].allSatisfy { $0 == 7 })
+            try require(found[1536...].allSatisfy { $0 == 7 })
             seen.insert([found[512], found[1023], found[1024], found[1535]])
         }
         // Nothing, everything, one of the sectors, or a torn sector.
-        #expect(seen.isSuperset(of: [[7, 7, 7, 7], [9, 9, 9, 9], [9, 9, 7, 7], [7, 7, 9, 9], [9, 7, 7, 7]]))
+        XCTAssertTrue(seen.isSuperset(of: [[7, 7, 7, 7], [9, 9, 9, 9], [9, 9, 7, 7], [7, 7, 9, 9], [9, 7, 7, 7]]))
     }
 
-    @Test func crashKeepsAPrefixOfNameChangesPerDirectory() throws {
+    func testCrashKeepsAPrefixOfNameChangesPerDirectory() throws {
         var base = SimulatedDisk()
         try base.makeDirectory("journal")
         try base.syncDirectory("")
@@ -54,22 +56,22 @@ struct SimulatedDiskTests {
             [], ["journal/a"], ["journal/b"], ["identity.tmp"], ["identity"], ["identity.tmp", "journal/a"],
             ["identity.tmp", "journal/b"], ["identity", "journal/a"], ["identity", "journal/b"],
         ]
-        #expect(seen == expected)
+        XCTAssertEqual(seen, expected)
     }
 
-    @Test func unsyncedDirectoryLosesItsFiles() throws {
+    func testUnsyncedDirectoryLosesItsFiles() throws {
         var disk = SimulatedDisk()
         try disk.makeDirectory("journal")
         try disk.create("journal/a")
         try disk.syncDirectory("journal")
-        #expect(disk.durableCopy().fileNames == [])
+        XCTAssertEqual(disk.durableCopy().fileNames, [])
         try disk.syncDirectory("")
         try disk.create("journal/b")
         try disk.syncDirectory("journal")
-        #expect(disk.durableCopy().fileNames == ["journal", "journal/a", "journal/b"])
+        XCTAssertEqual(disk.durableCopy().fileNames, ["journal", "journal/a", "journal/b"])
     }
 
-    @Test func failedSyncMarksDataCleanUntilPowerLoss() throws {
+    func testFailedSyncMarksDataCleanUntilPowerLoss() throws {
         var lost = 0
         for seed in 0..<20 as Range<UInt64> {
             var disk = SimulatedDisk(choices: SeededChoices(seed: seed))
@@ -77,41 +79,44 @@ struct SimulatedDiskTests {
             let later = bytes(600, 9)
             try disk.write("file", at: 0, later.span.bytes)
             disk.faults.failingSyncs = 1
-            #expect(throws: DiskError(.failed(code: 5))) { try disk.sync("file") }
-            #expect(disk.hasFailed && disk.contents("file") == later)
+            assertThrows(DiskError(.failed(code: 5))) { try disk.sync("file") }
+            XCTAssertTrue(disk.hasFailed)
+            XCTAssertEqual(disk.contents("file"), later)
             try disk.sync("file")
             if disk.durableCopy().contents("file") != later { lost += 1 }
         }
-        #expect(lost > 5, "the second sync wrote nothing")
+        XCTAssertGreaterThan(lost, 5, "the second sync wrote nothing")
     }
 
-    @Test func failedWriteMayBePartial() throws {
+    func testFailedWriteMayBePartial() throws {
         var lengths: Set<Int> = []
         for seed in 0..<40 as Range<UInt64> {
             var disk = SimulatedDisk(choices: SeededChoices(seed: seed))
             try disk.create("file")
             disk.faults.failingWrites = 1
             let content = bytes(1300)
-            #expect(throws: DiskError(.failed(code: 5))) { try disk.write("file", at: 0, content.span.bytes) }
+            assertThrows(DiskError(.failed(code: 5))) { try disk.write("file", at: 0, content.span.bytes) }
             lengths.insert(disk.contents("file").count)
         }
-        #expect(lengths == [0, 512, 1024, 1300])
+        XCTAssertEqual(lengths, [0, 512, 1024, 1300])
     }
 
-    @Test func fullDiskAcceptsOverwrites() throws {
+    func testFullDiskAcceptsOverwrites() throws {
         var disk = SimulatedDisk()
         try written(&disk, bytes(1000))
         disk.faults.capacityBytes = 1500
         let content = bytes(900, 3)
-        #expect(throws: DiskError(.outOfSpace)) { try disk.write("file", at: 1000, content.span.bytes) }
-        #expect(disk.contents("file").count == 1500 && disk.hasRefusedSpace && !disk.hasFailed)
-        #expect(throws: DiskError(.outOfSpace)) { try disk.create("other") }
+        assertThrows(DiskError(.outOfSpace)) { try disk.write("file", at: 1000, content.span.bytes) }
+        XCTAssertEqual(disk.contents("file").count, 1500)
+        XCTAssertTrue(disk.hasRefusedSpace)
+        XCTAssertFalse(disk.hasFailed)
+        assertThrows(DiskError(.outOfSpace)) { try disk.create("other") }
         try disk.write("file", at: 100, content.span.bytes)
         disk.faults.capacityBytes = nil
         try disk.create("other")
     }
 
-    @Test func shortReadsReturnAtLeastOneByte() throws {
+    func testShortReadsReturnAtLeastOneByte() throws {
         var disk = SimulatedDisk(choices: SeededChoices(seed: 5))
         try written(&disk, bytes(100))
         disk.faults.shortReadsPerTenThousand = 5_000
@@ -122,57 +127,64 @@ struct SimulatedDiskTests {
         var lengths: Set<Int> = []
         for number in 2..<100 as Range<UInt64> {
             let (completion, read) = disk.perform(effect(number, .read(FileID(1), offset: 10, count: 90)), bytes: [])
-            #expect(completion.result == .success)
+            XCTAssertEqual(completion.result, .success)
             lengths.insert(read.count)
         }
-        #expect(lengths.contains(90) && lengths.count > 20 && !lengths.contains(0))
+        assertContains(lengths, 90)
+        XCTAssertGreaterThan(lengths.count, 20)
+        assertNotContains(lengths, 0)
     }
 
-    @Test func stallsAndSlownessDelayEffects() {
+    func testStallsAndSlownessDelayEffects() {
         var disk = SimulatedDisk()
         disk.faults.syncTime = .microseconds(100)...(.microseconds(100))
         let sync = DiskEffect(number: DiskEffectNumber(1), operation: .sync(FileID(1)))
-        #expect(disk.duration(of: sync, at: 0) == 100_000)
+        XCTAssertEqual(disk.duration(of: sync, at: 0), 100_000)
         disk.faults.slowFactor = 7
-        #expect(disk.duration(of: sync, at: 0) == 700_000)
+        XCTAssertEqual(disk.duration(of: sync, at: 0), 700_000)
         disk.faults.stalledUntil = 5_000_000
-        #expect(disk.duration(of: sync, at: 1_000_000) == 4_700_000)
-        #expect(disk.duration(of: sync, at: 6_000_000) == 700_000)
+        XCTAssertEqual(disk.duration(of: sync, at: 1_000_000), 4_700_000)
+        XCTAssertEqual(disk.duration(of: sync, at: 6_000_000), 700_000)
     }
 
-    @Test(arguments: CrashPoint.Moment.allCases) func powerLossHappensAtTheChosenCall(moment: CrashPoint.Moment) throws
-    {
-        var disk = SimulatedDisk()
-        try written(&disk, bytes(100))
-        disk.crashPoints = [CrashPoint(after: 1, moment)]
-        let content = bytes(100, 9)
-        try disk.write("file", at: 0, content.span.bytes)
-        #expect(!disk.isCrashDue)
-        #expect(throws: DiskError(.failed(code: 5))) { try disk.sync("file") }
-        #expect(disk.isCrashDue)
-        #expect(throws: DiskError(.failed(code: 5))) { try disk.syncDirectory("") }
-        let durable = disk.durableCopy().contents("file")
-        if moment == .before { #expect(durable == bytes(100)) }
-        if moment == .after { #expect(durable == content) }
-        disk.losePower()
-        #expect(!disk.isCrashDue)
-        try disk.sync("file")
+    func testPowerLossHappensAtTheChosenCall() {
+        forEachCase(CrashPoint.Moment.allCases) { moment in
+            var disk = SimulatedDisk()
+            try written(&disk, bytes(100))
+            disk.crashPoints = [CrashPoint(after: 1, moment)]
+            let content = bytes(100, 9)
+            try disk.write("file", at: 0, content.span.bytes)
+            XCTAssertFalse(disk.isCrashDue)
+            assertThrows(DiskError(.failed(code: 5))) { try disk.sync("file") }
+            XCTAssertTrue(disk.isCrashDue)
+            assertThrows(DiskError(.failed(code: 5))) { try disk.syncDirectory("") }
+            let durable = disk.durableCopy().contents("file")
+            if moment == .before { XCTAssertEqual(durable, bytes(100)) }
+            if moment == .after { XCTAssertEqual(durable, content) }
+            disk.losePower()
+            XCTAssertFalse(disk.isCrashDue)
+            try disk.sync("file")
+        }
     }
 
     /// Two faults wait for a write of the same node. The first to be reached ends the process.
-    @Test(arguments: [true, false]) func firstOfTwoCrashPointsWins(isSoonerFirst: Bool) throws {
-        var disk = SimulatedDisk()
-        try written(&disk, bytes(100))
-        let points = [
-            CrashPoint(after: 1, .before, losingPower: false, fault: 1), CrashPoint(after: 4, .before, fault: 2),
-        ]
-        disk.crashPoints = isSoonerFirst ? points : points.reversed()
-        try disk.sync("file")
-        #expect(throws: DiskError(.failed(code: 5))) { try disk.sync("file") }
-        #expect(disk.isCrashDue && !disk.isPowerLossDue && disk.crashPoints.isEmpty)
+    func testFirstOfTwoCrashPointsWins() {
+        forEachCase([true, false]) { isSoonerFirst in
+            var disk = SimulatedDisk()
+            try written(&disk, bytes(100))
+            let points = [
+                CrashPoint(after: 1, .before, losingPower: false, fault: 1), CrashPoint(after: 4, .before, fault: 2),
+            ]
+            disk.crashPoints = isSoonerFirst ? points : points.reversed()
+            try disk.sync("file")
+            assertThrows(DiskError(.failed(code: 5))) { try disk.sync("file") }
+            XCTAssertTrue(disk.isCrashDue)
+            XCTAssertFalse(disk.isPowerLossDue)
+            assertEmpty(disk.crashPoints)
+        }
     }
 
-    @Test func unusedContentsAreFreed() throws {
+    func testUnusedContentsAreFreed() throws {
         var disk = SimulatedDisk()
         for _ in 0..<100 {
             try disk.create("file.tmp")
@@ -182,10 +194,10 @@ struct SimulatedDiskTests {
             try disk.rename("file.tmp", to: "file")
             try disk.syncDirectory("")
         }
-        #expect(disk.allocatedBytes <= 200)
+        XCTAssertLessThanOrEqual(disk.allocatedBytes, 200)
     }
 
-    @Test func disksChooseIndependently() throws {
+    func testDisksChooseIndependently() throws {
         func durations(_ disk: inout SimulatedDisk) -> [UInt64] {
             let sync = DiskEffect(number: DiskEffectNumber(1), operation: .sync(FileID(1)))
             return (0..<5).map { _ in disk.duration(of: sync, at: 0) }
@@ -195,6 +207,7 @@ struct SimulatedDiskTests {
         let alone = durations(&second)
         second = SimulatedDisk(choices: SeededChoices(seed: 1), nodeIndex: 1)
         let before = durations(&first)
-        #expect(durations(&second) == alone && before != alone)
+        XCTAssertEqual(durations(&second), alone)
+        XCTAssertNotEqual(before, alone)
     }
 }

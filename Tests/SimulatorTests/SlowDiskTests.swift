@@ -2,13 +2,14 @@ import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import DiskSimulator
 @testable import Simulator
 
 /// Disks that are slow, stall or end the process, and the effect on the node.
-struct SlowDiskTests {
+final class SlowDiskTests: XCTestCase {
     private func world(_ seed: UInt64, _ plan: (inout Plan) -> Void = { _ in }) -> (World, SimulatedNode) {
         var drawn = Plan(seed: seed)
         plan(&drawn)
@@ -19,54 +20,60 @@ struct SlowDiskTests {
         return (world, world.nodes.first { $0.replica?.isLeader != true } ?? world.nodes[0])
     }
 
-    @Test func slowDiskDelaysTheStart() {
+    func testSlowDiskDelaysTheStart() {
         let (world, node) = world(31)
         world.crash(node, losingPower: true)
         node.disk.faults.slowFactor = 200
         world.start(node)
         world.run(for: .milliseconds(1))
         // The kernel accepts connections meanwhile, but the node does not answer.
-        #expect(node.isUp && node.turnCount == 0 || node.isTurnScheduled)
-        #expect(node.disk.durationOfCalls(at: world.now) > 1_000_000)
-        #expect(world.run(for: .seconds(10)) { node.replica?.raft.leader != nil })
-        #expect(world.violations == [])
+        XCTAssertTrue(node.isUp && node.turnCount == 0 || node.isTurnScheduled)
+        XCTAssertGreaterThan(node.disk.durationOfCalls(at: world.now), 1_000_000)
+        XCTAssertTrue(world.run(for: .seconds(10)) { node.replica?.raft.leader != nil })
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func leaderWithAHungDiskCommitsUntilItGivesWay() throws {
+    func testLeaderWithAHungDiskCommitsUntilItGivesWay() throws {
         let (world, _) = world(32)
-        let leader = try #require(world.nodes.first { $0.replica?.isLeader == true })
+        let leader = try XCTUnwrap(world.nodes.first { $0.replica?.isLeader == true })
         leader.disk.faults.hungUntil = world.now + 60_000_000_000
         let client = world.addProbeClient()
         client.startProbe([.acquire, .renew, .release], world)
-        #expect(world.run(for: .milliseconds(50)) { client.probe?.isFinished == true })
-        #expect(client.probe?.failure == nil && leader.replica?.isLeader == true)
-        #expect(world.run(for: .seconds(3)) { world.nodes.contains { $0 !== leader && $0.replica?.isLeader == true } })
-        #expect(world.logLines.count { $0.contains("leader_stalled") } == 1, "\(world.logLines.suffix(12))")
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .milliseconds(50)) { client.probe?.isFinished == true })
+        XCTAssertNil(client.probe?.failure)
+        XCTAssertEqual(leader.replica?.isLeader, true)
+        XCTAssertTrue(
+            world.run(for: .seconds(3)) { world.nodes.contains { $0 !== leader && $0.replica?.isLeader == true } })
+        XCTAssertEqual(world.logLines.count { $0.contains("leader_stalled") }, 1, "\(world.logLines.suffix(12))")
+        XCTAssertEqual(world.violations, [])
     }
 
     /// A slow leader transfers to the fast node, which then stays.
-    @Test(arguments: [true, false]) func majorityThatNeedsOneSlowDiskHasALeader(isLeaderKilled: Bool) throws {
-        let (world, follower) = world(33)
-        let leader = try #require(world.nodes.first { $0.replica?.isLeader == true })
-        (isLeaderKilled ? follower : leader).disk.faults.syncTime = .seconds(3)...(.seconds(3))
-        world.crash(isLeaderKilled ? leader : follower, losingPower: false)
-        let (client, elections) = (world.addProbeClient(), world.checks.electionCount)
-        client.startProbe([.acquire], world)
-        #expect(world.run(for: .seconds(20)) { client.probe?.isFinished == true })
-        #expect(world.checks.electionCount == elections + 1 && world.violations == [])
+    func testMajorityThatNeedsOneSlowDiskHasALeader() {
+        forEachCase([true, false]) { isLeaderKilled in
+            let (world, follower) = world(33)
+            let leader = try XCTUnwrap(world.nodes.first { $0.replica?.isLeader == true })
+            (isLeaderKilled ? follower : leader).disk.faults.syncTime = .seconds(3)...(.seconds(3))
+            world.crash(isLeaderKilled ? leader : follower, losingPower: false)
+            let (client, elections) = (world.addProbeClient(), world.checks.electionCount)
+            client.startProbe([.acquire], world)
+            XCTAssertTrue(world.run(for: .seconds(20)) { client.probe?.isFinished == true })
+            XCTAssertEqual(world.checks.electionCount, elections + 1)
+            XCTAssertEqual(world.violations, [])
+        }
     }
 
-    @Test func followerWithAHungDiskIsNotReady() {
+    func testFollowerWithAHungDiskIsNotReady() {
         let (world, follower) = world(32)
         follower.disk.faults.hungUntil = world.now + 5_000_000_000
         world.addClient()
         world.run(for: .seconds(4))
-        #expect(!follower.isReady(at: world.now) && world.logLines.contains { $0.contains("disk_slow") })
-        #expect(world.run(for: .seconds(3)) { follower.isReady(at: world.now) })
+        XCTAssertFalse(follower.isReady(at: world.now))
+        assertAny(world.logLines) { $0.contains("disk_slow") }
+        XCTAssertTrue(world.run(for: .seconds(3)) { follower.isReady(at: world.now) })
     }
 
-    @Test func killedProcessLeavesAPartialCall() {
+    func testKilledProcessLeavesAPartialCall() {
         var disk = SimulatedDisk(choices: SeededChoices(seed: 9))
         _ = disk.perform(DiskEffect(number: DiskEffectNumber(1), operation: .create(FileID(1), name: "a")), bytes: [])
         var lengths: Set<Int> = []
@@ -78,35 +85,38 @@ struct SlowDiskTests {
             let write = DiskEffect(
                 number: DiskEffectNumber(2), operation: .write(FileID(1), offset: 0, bytes: 0..<bytes.count))
             _ = killed.perform(write, bytes: bytes)
-            #expect(killed.isCrashDue && !killed.isPowerLossDue)
+            XCTAssertTrue(killed.isCrashDue)
+            XCTAssertFalse(killed.isPowerLossDue)
             killed.endProcess()
             lengths.insert(killed.contents("a").count)
-            #expect(!killed.isCrashDue)
+            XCTAssertFalse(killed.isCrashDue)
         }
-        #expect(lengths.contains(0) && lengths.contains(3_000) && lengths.contains(512))
+        assertContains(lengths, 0)
+        assertContains(lengths, 3_000)
+        assertContains(lengths, 512)
     }
 
-    @Test func faultsChooseIndependently() {
+    func testFaultsChooseIndependently() {
         var first = SimulatedDisk(choices: SeededChoices(seed: 4))
         var second = first
         for _ in 0..<5 { _ = second.draw(.diskShort, below: 100) }
         let effect = DiskEffect(number: DiskEffectNumber(1), operation: .sync(FileID(1)))
-        for _ in 0..<20 { #expect(first.duration(of: effect, at: 0) == second.duration(of: effect, at: 0)) }
+        for _ in 0..<20 { XCTAssertEqual(first.duration(of: effect, at: 0), second.duration(of: effect, at: 0)) }
     }
 
     /// Two faults keep a node down. The end of one does not start it, even if an earlier start has failed.
-    @Test func failedStartIsRepeatedAfterAllFaults() {
+    func testFailedStartIsRepeatedAfterAllFaults() {
         let (world, node) = world(34)
         world.crash(node, losingPower: false)
         node.disk.faults.failingReads = 1
         world.start(node)
-        #expect(!node.isUp)
+        XCTAssertFalse(node.isUp)
         node.downHoldCount = 1
         world.run(for: .seconds(3))
-        #expect(!node.isUp)
+        XCTAssertFalse(node.isUp)
     }
 
-    @Test func endOfOneErrorKeepsTheOthers() {
+    func testEndOfOneErrorKeepsTheOthers() {
         let (world, node) = world(35) { plan in
             plan.faults = [
                 Fault(number: 1, kind: .readError, at: 4_000, lasts: 5_000, target: .processIndices([0])),
@@ -115,7 +125,8 @@ struct SlowDiskTests {
         }
         guard world.now < 4_000_000_000 else { return }
         world.run(for: .milliseconds(4_100 - Int64(world.now / 1_000_000)))
-        #expect(world.nodes[0].disk.faults.failingReads == 1)
-        #expect(node.isUp && world.violations == [])
+        XCTAssertEqual(world.nodes[0].disk.faults.failingReads, 1)
+        XCTAssertTrue(node.isUp)
+        XCTAssertEqual(world.violations, [])
     }
 }

@@ -1,11 +1,12 @@
 import LeaseholdBase
 import LeaseholdReplica
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Lasting degradations of all nodes.
-struct SlowdownTests {
+final class SlowdownTests: XCTestCase {
     private func world() -> World {
         var plan = Plan(seed: 7)
         (plan.clients, plan.faultDuration) = (0, 24_000)
@@ -15,13 +16,16 @@ struct SlowdownTests {
         return world
     }
 
-    @Test(arguments: [(600, [Int]()), (20_000, [51])]) func checkFailsOnlyIfTheClusterStops(sync: Int, failed: [Int]) {
-        let world = world()
-        SlowdownPhase(plan: SlowdownPlan(syncTime: sync, killsLeader: true), world: world).run()
-        #expect(world.violations.map(\.property) == failed)
+    func testCheckFailsOnlyIfTheClusterStops() {
+        let cases: [(sync: Int, failed: [Int])] = [(600, [Int]()), (20_000, [51])]
+        forEachCase(cases) { sync, failed in
+            let world = world()
+            SlowdownPhase(plan: SlowdownPlan(syncTime: sync, killsLeader: true), world: world).run()
+            XCTAssertEqual(world.violations.map(\.property), failed)
+        }
     }
 
-    @Test func slowTransferOfLeadershipHappensOnce() {
+    func testSlowTransferOfLeadershipHappensOnce() {
         var plan = Plan(seed: 7)
         (plan.clients, plan.members) = (1, [MemberChange(at: 8_000, client: 0, kind: .transfer, node: -1)])
         let world = World(plan)
@@ -30,24 +34,29 @@ struct SlowdownTests {
         world.run(for: .seconds(4))
         world.setSlowdown(SlowdownPlan(syncTime: 600))
         world.run(for: .seconds(16))
-        #expect(world.checks.electionCount == 2 && world.violations == [])
+        XCTAssertEqual(world.checks.electionCount, 2)
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test(arguments: [0, 600]) func lostDiskIsRepairedWhileLeadersRestart(sync: Int) {
-        let world = world()
-        #expect(world.run(for: .seconds(30)) { world.hasVoters([0, 1, 2]) && world.checks.areFoundersInitialized })
-        world.setSlowdown(SlowdownPlan(syncTime: sync))
-        world.loseDisk(of: world.nodes[2])
-        world.start(world.nodes[2])
-        // Neither timer can end under one leader on fast disks.
-        for _ in 0..<10 where !world.hasVoters([0, 1, 2]) {
-            guard !world.run(for: .seconds(sync == 0 ? 8 : 28), until: { world.hasVoters([0, 1, 2]) }),
-                let leader = world.nodes.first(where: { $0.replica?.isLeader == true })
-            else { continue }
-            world.checks.recordDisturbance(of: [leader.processIndex], at: world.now)
-            world.crash(leader, losingPower: false)
-            world.start(leader)
+    func testLostDiskIsRepairedWhileLeadersRestart() {
+        forEachCase([0, 600]) { sync in
+            let world = world()
+            XCTAssertTrue(
+                world.run(for: .seconds(30)) { world.hasVoters([0, 1, 2]) && world.checks.areFoundersInitialized })
+            world.setSlowdown(SlowdownPlan(syncTime: sync))
+            world.loseDisk(of: world.nodes[2])
+            world.start(world.nodes[2])
+            // Neither timer can end under one leader on fast disks.
+            for _ in 0..<10 where !world.hasVoters([0, 1, 2]) {
+                guard !world.run(for: .seconds(sync == 0 ? 8 : 28), until: { world.hasVoters([0, 1, 2]) }),
+                    let leader = world.nodes.first(where: { $0.replica?.isLeader == true })
+                else { continue }
+                world.checks.recordDisturbance(of: [leader.processIndex], at: world.now)
+                world.crash(leader, losingPower: false)
+                world.start(leader)
+            }
+            XCTAssertEqual(world.violations, [])
+            XCTAssertTrue(world.hasVoters([0, 1, 2]))
         }
-        #expect(world.violations == [] && world.hasVoters([0, 1, 2]))
     }
 }

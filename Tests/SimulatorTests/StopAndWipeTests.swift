@@ -1,54 +1,55 @@
 import LeaseholdBase
 import LeaseholdReplica
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
-struct StopAndWipeTests {
+final class StopAndWipeTests: XCTestCase {
     private func leads(_ world: World) -> SimulatedNode? { world.nodes.first { $0.replica?.isLeader == true } }
 
-    @Test func idleNodeStopsAgain() {
+    func testIdleNodeStopsAgain() {
         let world = World(Plan(seed: 3))
         let node = world.nodes[0]
         for _ in 0..<3 {
             world.start(node)
             world.run(for: .milliseconds(200))
             world.stopGracefully(node)
-            #expect(world.run(for: .seconds(6)) { !node.isUp })
-            #expect(world.violations == [])
+            XCTAssertTrue(world.run(for: .seconds(6)) { !node.isUp })
+            XCTAssertEqual(world.violations, [])
         }
     }
 
     /// The node is busy: it writes many times per second and waits for each sync.
-    @Test func nodeThatDoesNotStopIsFound() {
+    func testNodeThatDoesNotStopIsFound() {
         let world = World(Plan(seed: 3))
         world.startAll()
         world.run(for: .seconds(10)) { leads(world) != nil }
         guard let leader = leads(world) else {
-            Issue.record("nobody leads")
+            XCTFail("nobody leads")
             return
         }
         world.expectEnd(of: leader, startCount: leader.startCount, within: 5_000_000_000)
         world.run(for: .seconds(4))
-        #expect(world.violations == [])
+        XCTAssertEqual(world.violations, [])
         world.run(for: .seconds(20))
-        #expect(world.violations.map(\.property) == [22])
+        XCTAssertEqual(world.violations.map(\.property), [22])
     }
 
-    @Test func clusterSurvivesRollingRestart() {
+    func testClusterSurvivesRollingRestart() {
         let world = World(Plan(seed: 4))
         world.startAll()
         world.run(for: .seconds(10)) { leads(world) != nil }
         for node in world.nodes {
             world.run(for: .seconds(1))
             world.stopGracefully(node)
-            #expect(world.run(for: .seconds(6)) { !node.isUp && leads(world) != nil })
+            XCTAssertTrue(world.run(for: .seconds(6)) { !node.isUp && leads(world) != nil })
             world.start(node)
         }
-        #expect(world.violations == [])
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func wipeBeforeBootstrapIsHarmless() {
+    func testWipeBeforeBootstrapIsHarmless() {
         let world = World(Plan(seed: 5))
         world.start(world.nodes[0])
         world.start(world.nodes[1])
@@ -57,38 +58,42 @@ struct StopAndWipeTests {
         world.start(world.nodes[1])
         world.run(for: .seconds(2))
         world.start(world.nodes[2])
-        #expect(world.run(for: .seconds(10)) { leads(world) != nil })
-        #expect(world.run(for: .seconds(10)) { world.nodes.allSatisfy { $0.replica?.isInitialized == true } })
-        #expect(world.violations == [])
+        XCTAssertTrue(world.run(for: .seconds(10)) { leads(world) != nil })
+        XCTAssertTrue(world.run(for: .seconds(10)) { world.nodes.allSatisfy { $0.replica?.isInitialized == true } })
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func wipedNodeIsNotPartOfAHealthyMajority() {
+    func testWipedNodeIsNotPartOfAHealthyMajority() {
         let world = World(Plan(seed: 5))
         world.startAll()
         world.run(for: .seconds(5))
-        #expect(world.clusterHealth.healthyNodes == 0b111)
+        XCTAssertEqual(world.clusterHealth.healthyNodes, 0b111)
         world.wipe(world.nodes[0])
         world.start(world.nodes[0])
-        #expect(world.nodes[0].isUp && world.clusterHealth.healthyNodes == 0b110)
+        XCTAssertTrue(world.nodes[0].isUp)
+        XCTAssertEqual(world.clusterHealth.healthyNodes, 0b110)
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>) func trap36_wipedMajorityCannotBootstrapAgain(seed: UInt64) {
-        let world = World(Plan(seed: seed))
-        world.startAll()
-        world.run(for: .seconds(10)) { leads(world) != nil }
-        world.run(for: .seconds(1))
-        let wiped = world.nodes.prefix(2)
-        for node in wiped {
-            world.wipe(node)
+    func testTrap36_wipedMajorityCannotBootstrapAgain() {
+        forEachCase(1...3 as ClosedRange<UInt64>) { seed in
+            let world = World(Plan(seed: seed))
+            world.startAll()
+            world.run(for: .seconds(10)) { leads(world) != nil }
+            world.run(for: .seconds(1))
+            let wiped = world.nodes.prefix(2)
+            for node in wiped {
+                world.wipe(node)
+            }
+            for node in wiped { world.start(node) }
+            world.run(for: .seconds(10))
+            assertAll(wiped) { $0.replica?.isInitialized == false }
+            XCTAssertNil(leads(world))
+            XCTAssertTrue(world.nodes[2].isUp)
+            XCTAssertEqual(world.violations, [])
         }
-        for node in wiped { world.start(node) }
-        world.run(for: .seconds(10))
-        #expect(wiped.allSatisfy { $0.replica?.isInitialized == false })
-        #expect(leads(world) == nil && world.nodes[2].isUp)
-        #expect(world.violations == [])
     }
 
-    @Test func leadershipTransferDoesNotSpin() {
+    func testLeadershipTransferDoesNotSpin() {
         let world = World(Plan(seed: 8))
         world.startAll()
         var workload = SimulatedClient.Workload()
@@ -97,7 +102,7 @@ struct StopAndWipeTests {
         workload.hold = .seconds(60)...(.seconds(60))
         world.run(for: .seconds(10)) { leads(world) != nil }
         let client = world.addClient(workload)
-        #expect(world.run(for: .seconds(10)) { client.counters.granted > 0 })
+        XCTAssertTrue(world.run(for: .seconds(10)) { client.counters.granted > 0 })
         guard let leader = leads(world) else { return }
         // The claim expires while no other node can take over.
         world.pause(client, for: .seconds(2))
@@ -107,7 +112,7 @@ struct StopAndWipeTests {
         let before = world.eventCount
         world.stopGracefully(leader)
         world.run(for: .milliseconds(450))
-        #expect(leader.isUp)
-        #expect(world.eventCount - before < 1_000)
+        XCTAssertTrue(leader.isUp)
+        XCTAssertLessThan(world.eventCount - before, 1_000)
     }
 }

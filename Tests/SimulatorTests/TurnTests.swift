@@ -1,11 +1,11 @@
 import DiskSimulator
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Simulator
 
 /// The turns of processes, and the effect of healing on scheduled turns.
-struct TurnTests {
+final class TurnTests: XCTestCase {
     /// A process that counts its turns, and optionally pauses in each.
     private final class Counting: SimulatedProcess {
         var begun = 0
@@ -39,37 +39,38 @@ struct TurnTests {
         return (world, process)
     }
 
-    @Test func healedProcessTakesItsScheduledTurn() {
+    func testHealedProcessTakesItsScheduledTurn() {
         let (world, process) = makeWorld()
         world.pause(process, for: .seconds(5))
         world.deliver(.stopRequested, to: process)
         world.run(for: .seconds(1))
-        #expect(process.begun == 0)
+        XCTAssertEqual(process.begun, 0)
         world.heal()
         world.run(for: .milliseconds(1))
-        #expect(process.begun == 1)
+        XCTAssertEqual(process.begun, 1)
         world.run(for: .seconds(10))
-        #expect(process.begun == 1)
+        XCTAssertEqual(process.begun, 1)
     }
 
     /// A signal stops a process, and its successor runs. A suspension stops the machine.
-    @Test func restartedProcessRunsUnlessSuspended() {
+    func testRestartedProcessRunsUnlessSuspended() {
         let world = World(Plan(seed: 1))
         let client = world.addClient()
         world.pause(client, for: .seconds(5))
-        #expect(client.isPaused(at: world.now))
+        XCTAssertTrue(client.isPaused(at: world.now))
         world.crash(client)
         world.start(client)
-        #expect(!client.isPaused(at: world.now))
+        XCTAssertFalse(client.isPaused(at: world.now))
         client.suspendedUntil = world.now + 1_000_000_000
         world.pause(client, for: .seconds(5))
         world.crash(client)
         world.start(client)
-        #expect(client.isPaused(at: world.now) && !client.isPaused(at: world.now + 1_000_000_000))
+        XCTAssertTrue(client.isPaused(at: world.now))
+        XCTAssertFalse(client.isPaused(at: world.now + 1_000_000_000))
     }
 
     /// Removing an earlier restart from a plan does not change later random choices.
-    @Test func choicesAfterRestartDependOnTheFault() {
+    func testChoicesAfterRestartDependOnTheFault() {
         let process = { Counting(processIndex: 0, label: "it", clock: SimulatedClock(rate: 0, initialReading: 0)) }
         let (all, fewer) = (process(), process())
         for _ in 0..<3 {
@@ -82,50 +83,58 @@ struct TurnTests {
             process.lastFault = 9
             process.recordStart()
         }
-        #expect(all.startCount == 5 && fewer.startCount == 2 && all.choiceKey == fewer.choiceKey)
+        XCTAssertEqual(all.startCount, 5)
+        XCTAssertEqual(fewer.startCount, 2)
+        XCTAssertEqual(all.choiceKey, fewer.choiceKey)
         let key = all.choiceKey
         all.recordStart()
-        #expect(all.choiceKey != key && all.turnCount == 0)
+        XCTAssertNotEqual(all.choiceKey, key)
+        XCTAssertEqual(all.turnCount, 0)
     }
 
-    @Test func abandonedConnectionRequestsAreRemoved() {
+    func testAbandonedConnectionRequestsAreRemoved() {
         var dials = PendingDials()
         for tag in 0..<10_000 as Range<UInt64> {
             let number = dials.add(process: 1, startCount: 1, tag: tag, address: "a", at: 0)
-            #expect(dials[number]?.tag == tag)
+            XCTAssertEqual(dials[number]?.tag, tag)
             if tag % 2 == 0 { dials.remove(number) } else { dials.removeAll(of: 1, tag: tag) }
-            #expect(dials[number] == nil && dials.count <= 64)
+            XCTAssertNil(dials[number])
+            XCTAssertLessThanOrEqual(dials.count, 64)
         }
         let kept = dials.add(process: 2, startCount: 1, tag: 7, address: "a", at: 0)
         dials.removeAll(of: 1)
-        #expect(dials[kept]?.process == 2)
-        #expect(dials[0] == nil)
+        XCTAssertEqual(dials[kept]?.process, 2)
+        XCTAssertNil(dials[0])
     }
 
-    @Test func inputDoesNotEndAPause() {
+    func testInputDoesNotEndAPause() {
         let (world, process) = makeWorld()
         process.standsFor = 3_000_000_000
         world.deliver(.stopRequested, to: process)
         world.run(for: .seconds(2))
-        #expect(process.begun == 1 && process.steps == 0)
+        XCTAssertEqual(process.begun, 1)
+        XCTAssertEqual(process.steps, 0)
         world.run(for: .seconds(2))
-        #expect(process.begun == 1 && process.steps == 1)
+        XCTAssertEqual(process.begun, 1)
+        XCTAssertEqual(process.steps, 1)
     }
 
     /// A directory is lost after the bootstrap, before anything is committed. The other nodes continue.
-    @Test func clusterBootstrapsAfterLosingADirectory() throws {
+    func testClusterBootstrapsAfterLosingADirectory() throws {
         var plan = Plan(seed: 7)
         plan.core = [0, 1]
         let world = World(plan)
         world.startAll()
-        #expect(world.run(for: .seconds(5)) { world.checks.areFoundersInitialized })
-        #expect(world.checks.committedIndex == .zero)
+        XCTAssertTrue(world.run(for: .seconds(5)) { world.checks.areFoundersInitialized })
+        XCTAssertEqual(world.checks.committedIndex, .zero)
         world.crash(world.nodes[2], losingPower: true)
         world.wipe(world.nodes[2])
-        #expect(!world.atlas.entries.isEmpty && world.checks.committedIndex == .zero)
+        XCTAssertFalse(world.atlas.entries.isEmpty)
+        XCTAssertEqual(world.checks.committedIndex, .zero)
         var healing = RecoveryPhase(world: world)
         healing.run()
-        #expect(healing.livenessFailures == [] && world.violations == [])
-        #expect(world.checks.committedIndex > .zero)
+        XCTAssertEqual(healing.livenessFailures, [])
+        XCTAssertEqual(world.violations, [])
+        XCTAssertGreaterThan(world.checks.committedIndex, .zero)
     }
 }

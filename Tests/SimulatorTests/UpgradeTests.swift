@@ -3,10 +3,11 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdReplica
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// Programs with different command levels in one cluster.
-struct UpgradeTests {
+final class UpgradeTests: XCTestCase {
     private func cluster(_ levels: [UInt64], runningFor time: Nanoseconds = .seconds(5)) -> World {
         var plan = Plan(seed: 3)
         plan.nodes = levels.count
@@ -46,64 +47,70 @@ struct UpgradeTests {
             }
             return false
         }
-        #expect(seen == [level] && world.violations == [])
-        #expect(world.nodes.allSatisfy { $0.replica?.appliedIndex ?? .zero > .zero })
+        XCTAssertEqual(seen, [level])
+        XCTAssertEqual(world.violations, [])
+        assertAll(world.nodes) { $0.replica?.appliedIndex ?? .zero > .zero }
     }
 
-    @Test(arguments: [[2], [2, 2, 2], [3, 2, 3], [2, 3, 3], [2, 2, 1]] as [[UInt64]])
-    func newClusterBeginsAtTheLevelOfItsOldestFounder(levels: [UInt64]) throws {
-        expectOnly(try #require(levels.min()), in: cluster(levels, runningFor: .zero))
+    func testNewClusterBeginsAtTheLevelOfItsOldestFounder() {
+        let cases: [[UInt64]] = [[2], [2, 2, 2], [3, 2, 3], [2, 3, 3], [2, 2, 1]]
+        forEachCase(cases) { levels in
+            expectOnly(try XCTUnwrap(levels.min()), in: cluster(levels, runningFor: .zero))
+        }
     }
 
     /// A leader could not raise the level without this node.
-    @Test func founderThatCrashesAfterTheBootstrapDoesNotHoldTheLevelBack() {
+    func testFounderThatCrashesAfterTheBootstrapDoesNotHoldTheLevelBack() {
         let world = cluster([2, 2, 2], runningFor: .zero)
         let node = world.nodes[2]
         world.run(for: .seconds(5)) { node.replica?.isInitialized == true }
-        #expect(node.replica?.appliedIndex == .zero)
+        XCTAssertEqual(node.replica?.appliedIndex, .zero)
         world.crash(node, losingPower: true)
         world.run(for: .seconds(3))
-        #expect(levels(world) == [2, 2, nil])
+        XCTAssertEqual(levels(world), [2, 2, nil])
         world.start(node)
         expectOnly(2, in: world)
     }
 
-    @Test func foundingLevelIsReplayedFromTheLog() {
+    func testFoundingLevelIsReplayedFromTheLog() {
         let world = cluster([2, 2, 2], runningFor: .seconds(2))
         for node in world.nodes { world.crash(node, losingPower: true) }
         world.startAll()
         expectOnly(2, in: world)
     }
 
-    @Test func rollingUpgradeCanBeRolledBackUntilTheLevelIsRaised() {
+    func testRollingUpgradeCanBeRolledBackUntilTheLevelIsRaised() {
         let world = cluster([1, 1, 1])
         for index in 0..<3 { restart(index, knowing: 2, world) }
         restart(1, knowing: 1, world)
         raise(world)
-        #expect(levels(world) == [1, 1, 1] && world.upgrade.refusedRaises == 1)
+        XCTAssertEqual(levels(world), [1, 1, 1])
+        XCTAssertEqual(world.upgrade.refusedRaises, 1)
         restart(1, knowing: 2, world)
-        #expect(levels(world) == [1, 1, 1])
+        XCTAssertEqual(levels(world), [1, 1, 1])
         raise(world)
-        #expect(levels(world) == [2, 2, 2])
-        #expect(world.logLines.contains { $0.contains("commands have level 2") })
-        #expect(world.violations == [])
+        XCTAssertEqual(levels(world), [2, 2, 2])
+        assertAny(world.logLines) { $0.contains("commands have level 2") }
+        XCTAssertEqual(world.violations, [])
     }
 
     /// The leader knows that the node supported the level, but it may return with another program.
-    @Test func missingNodePreventsTheRaise() {
+    func testMissingNodePreventsTheRaise() {
         let world = cluster([2, 2, 1])
         restart(2, knowing: 2, world)
         world.crash(world.nodes[2], losingPower: false)
         world.run(for: .seconds(3))
         raise(world)
-        #expect(levels(world) == [1, 1, nil] && world.upgrade.refusedRaises == 1)
+        XCTAssertEqual(levels(world), [1, 1, nil])
+        XCTAssertEqual(world.upgrade.refusedRaises, 1)
         world.start(world.nodes[2])
         world.run(for: .seconds(3))
         raise(world)
-        #expect(levels(world) == [2, 2, 2] && world.violations == [])
+        XCTAssertEqual(levels(world), [2, 2, 2])
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func plannedUpgradeRollsBackAndThenRaisesTheLevel() {
+    func testPlannedUpgradeRollsBackAndThenRaisesTheLevel() {
         var plan = Plan(seed: 3)
         (plan.nodes, plan.core, plan.upgrade) = (3, [0, 1, 2], 2)
         let world = World(plan)
@@ -115,31 +122,35 @@ struct UpgradeTests {
             world.run(for: .milliseconds(500))
         }
         for _ in 0..<30 where world.upgrade.rollbacks == 0 { restart(world.nodes[0]) }
-        #expect(world.nodes[0].knownLevel == 1 && levels(world) == [1, 1, 1])
+        XCTAssertEqual(world.nodes[0].knownLevel, 1)
+        XCTAssertEqual(levels(world), [1, 1, 1])
         for node in world.nodes { restart(node) }
         world.addClient()
         world.run(for: .seconds(20)) { levels(world) == [2, 2, 2] }
-        #expect(levels(world) == [2, 2, 2] && world.violations == [])
+        XCTAssertEqual(levels(world), [2, 2, 2])
+        XCTAssertEqual(world.violations, [])
     }
 
-    @Test func levelPreventsDowngrades() {
+    func testLevelPreventsDowngrades() {
         let world = cluster([2, 2, 2])
-        #expect(levels(world) == [2, 2, 2])
+        XCTAssertEqual(levels(world), [2, 2, 2])
         let node = world.nodes[1]
         restart(1, knowing: 1, world)
-        #expect(!node.isUp)
-        #expect(node.exitReason?.contains("levels up to 1") == true)
+        XCTAssertFalse(node.isUp)
+        XCTAssertEqual(node.exitReason?.contains("levels up to 1"), true)
         // The other nodes continue, and so does this one after its upgrade.
         world.run(for: .seconds(3))
         restart(1, knowing: 2, world)
-        #expect(node.isUp && levels(world) == [2, 2, 2] && world.violations == [])
+        XCTAssertTrue(node.isUp)
+        XCTAssertEqual(levels(world), [2, 2, 2])
+        XCTAssertEqual(world.violations, [])
     }
 
     /// A node that was away when the level was raised has no entry about it. The others tell it.
-    @Test func oldProgramStopsBeforeApplyingNewCommands() {
+    func testOldProgramStopsBeforeApplyingNewCommands() {
         let world = cluster([2, 2, 2, 2, 1])
         let node = world.nodes[4]
-        #expect(levels(world) == [1, 1, 1, 1, 1])
+        XCTAssertEqual(levels(world), [1, 1, 1, 1, 1])
         // The node is upgraded, the level is raised immediately, and the operator tries a downgrade.
         world.crash(node, losingPower: true)
         node.knownLevel = 2
@@ -151,7 +162,8 @@ struct UpgradeTests {
         node.knownLevel = 1
         world.start(node)
         world.run(for: .seconds(5))
-        #expect(!node.isUp && node.exitReason?.contains("levels up to 1") == true)
-        #expect(world.violations == [])
+        XCTAssertFalse(node.isUp)
+        XCTAssertEqual(node.exitReason?.contains("levels up to 1"), true)
+        XCTAssertEqual(world.violations, [])
     }
 }

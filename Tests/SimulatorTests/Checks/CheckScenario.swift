@@ -1,12 +1,12 @@
 import LeaseModel
 import LeaseholdBase
 import Raft
-import Testing
+import XCTest
 
 @testable import Simulator
 
 /// Made-up facts that violate exactly one property, or none.
-struct CheckScenario: Sendable, CustomTestStringConvertible {
+struct CheckScenario: Sendable, CustomStringConvertible {
     /// The violated property, or nil.
     var property: Int?
     var what: String
@@ -18,7 +18,7 @@ struct CheckScenario: Sendable, CustomTestStringConvertible {
         self.run = tell
     }
 
-    var testDescription: String { "\(property.map { "property \($0)" } ?? "nothing"): \(what)" }
+    var description: String { "\(property.map { "property \($0)" } ?? "nothing"): \(what)" }
 }
 
 /// Checks the logs of several nodes.
@@ -43,12 +43,12 @@ struct LogFixture {
         do {
             try logs[node].recordHardState(term: max(Term(term), logs[node].hardState.term), votedFor: nil)
             try logs[node].append(header, payload: bytes.span.bytes)
-        } catch { Issue.record("\(error)") }
+        } catch { XCTFail("\(error)") }
         follow(node, &findings)
     }
 
     mutating func cut(_ node: Int, after index: UInt64) {
-        do { try logs[node].truncate(after: LogIndex(index)) } catch { Issue.record("\(error)") }
+        do { try logs[node].truncate(after: LogIndex(index)) } catch { XCTFail("\(error)") }
     }
 
     mutating func follow(_ node: Int, life: Int = 1, _ findings: inout Findings) {

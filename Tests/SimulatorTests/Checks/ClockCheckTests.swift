@@ -1,11 +1,12 @@
 import LeaseholdBase
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// Checks of clock evidence and of leaders with wrong clocks.
-struct ClockCheckTests {
+final class ClockCheckTests: XCTestCase {
     private let second: UInt64 = 1_000_000_000
 
     /// A clock that runs at the given rate until `end`, and correctly afterwards.
@@ -36,50 +37,50 @@ struct ClockCheckTests {
         for _ in 0..<2 {
             proofs.check([(NodeID(2), evidence)], of: 0, "node 1", clocks: { $0 == 0 ? own : theirs }, &findings)
         }
-        #expect(proofs.comparedCount == 1)
+        XCTAssertEqual(proofs.comparedCount, 1)
         return findings.violations.map(\.property)
     }
 
-    @Test func correctEvidenceIsAccepted() {
+    func testCorrectEvidenceIsAccepted() {
         let right = clock(rate: 0, untilSecond: 90)
-        #expect(found(5, from: 10, to: 20, own: right, theirs: clock(rate: 50_000, untilSecond: 90)) == [])
-        #expect(found(-5, from: 10, to: 20, own: right, theirs: clock(rate: -50_000, untilSecond: 90)) == [])
-        #expect(found(5, from: 10, to: 20, own: clock(rate: -50_000, untilSecond: 90), theirs: right) == [])
+        XCTAssertEqual(found(5, from: 10, to: 20, own: right, theirs: clock(rate: 50_000, untilSecond: 90)), [])
+        XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: clock(rate: -50_000, untilSecond: 90)), [])
+        XCTAssertEqual(found(5, from: 10, to: 20, own: clock(rate: -50_000, untilSecond: 90), theirs: right), [])
     }
 
-    @Test func wrongEvidenceIsFound() {
+    func testWrongEvidenceIsFound() {
         let right = clock(rate: 0, untilSecond: 90)
-        #expect(found(5, from: 10, to: 20, own: right, theirs: right) == [27])
-        #expect(found(-5, from: 10, to: 20, own: right, theirs: right) == [27])
+        XCTAssertEqual(found(5, from: 10, to: 20, own: right, theirs: right), [27])
+        XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: right), [27])
         // The clock was wrong before, but is correct now.
-        #expect(found(5, from: 30, to: 40, own: right, theirs: clock(rate: 50_000, untilSecond: 20)) == [27])
+        XCTAssertEqual(found(5, from: 30, to: 40, own: right, theirs: clock(rate: 50_000, untilSecond: 20)), [27])
         // The opposite direction.
-        #expect(found(-5, from: 10, to: 20, own: right, theirs: clock(rate: 50_000, untilSecond: 90)) == [27])
+        XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: clock(rate: 50_000, untilSecond: 90)), [27])
     }
 
-    @Test func suspendedClockAdvancesLess() {
+    func testSuspendedClockAdvancesLess() {
         var stopped = SimulatedClock(rate: 0, initialReading: 7)
         stopped.suspend(at: 12 * second)
         stopped.resume(at: 15 * second)
         let right = clock(rate: 0, untilSecond: 90)
-        #expect(found(-5, from: 10, to: 20, own: right, theirs: stopped) == [])
-        #expect(found(-5, from: 20, to: 30, own: right, theirs: stopped) == [27])
-        #expect(found(5, from: 10, to: 20, own: stopped, theirs: right) == [])
+        XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: stopped), [])
+        XCTAssertEqual(found(-5, from: 20, to: 30, own: right, theirs: stopped), [27])
+        XCTAssertEqual(found(5, from: 10, to: 20, own: stopped, theirs: right), [])
     }
 
-    @Test func pastReadingsStayTheSame() {
+    func testPastReadingsStayTheSame() {
         var clock = SimulatedClock(rate: 500_000, initialReading: 0)
         clock.suspend(at: 2 * second)
         clock.resume(at: 4 * second)
         clock.jump(by: 10 * second, at: 6 * second)
-        #expect([1, 2, 3, 4, 5, 6, 8].map { clock.steady(at: $0 * second) / second } == [1, 3, 3, 3, 4, 16, 19])
-        #expect(clock.firstTime(of: MonotonicTime(3 * second), until: 9 * second) == 2 * second)
-        #expect(clock.lastTime(of: MonotonicTime(3 * second), until: 9 * second) == 4 * second)
-        #expect(clock.firstTime(of: MonotonicTime(10 * second), until: 9 * second) == 6 * second)
-        #expect(clock.lastTime(of: MonotonicTime(10 * second), until: 9 * second) == 6 * second - 1)
+        XCTAssertEqual([1, 2, 3, 4, 5, 6, 8].map { clock.steady(at: $0 * second) / second }, [1, 3, 3, 3, 4, 16, 19])
+        XCTAssertEqual(clock.firstTime(of: MonotonicTime(3 * second), until: 9 * second), 2 * second)
+        XCTAssertEqual(clock.lastTime(of: MonotonicTime(3 * second), until: 9 * second), 4 * second)
+        XCTAssertEqual(clock.firstTime(of: MonotonicTime(10 * second), until: 9 * second), 6 * second)
+        XCTAssertEqual(clock.lastTime(of: MonotonicTime(10 * second), until: 9 * second), 6 * second - 1)
     }
 
-    @Test func persistentLeaderIsFoundUnlessDisturbed() {
+    func testPersistentLeaderIsFoundUnlessDisturbed() {
         var (leaders, findings) = (ClockDriftCheck(), Findings())
         func watch(_ leader: Int?, seconds: UInt64) {
             for _ in 0..<seconds {
@@ -94,8 +95,9 @@ struct ClockCheckTests {
         watch(1, seconds: 20)
         watch(nil, seconds: 1)
         watch(1, seconds: 20)
-        #expect(findings.isEmpty && leaders.longestWatch == 19 * second)
+        XCTAssertTrue(findings.isEmpty)
+        XCTAssertEqual(leaders.longestWatch, 19 * second)
         watch(1, seconds: 2)
-        #expect(findings.violations.map(\.property) == [28])
+        XCTAssertEqual(findings.violations.map(\.property), [28])
     }
 }

@@ -1,20 +1,22 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
-struct ReinstallCheckTests {
+final class ReinstallCheckTests: XCTestCase {
     /// A cluster that begins further ahead than the plan's clock error explains is still a violation.
-    @Test(arguments: 1...4 as ClosedRange<UInt64>, [0, 10_000] as [Int64])
-    func correctedClockExcusesOnlyItsPlannedError(seed: UInt64, unplannedSeconds: Int64) {
-        var plan = Plan(seed: seed)
-        plan.clocks.wallError = 3_600
-        let world = World(plan)
-        for node in world.nodes { node.clock.jumpWall(by: unplannedSeconds) }
-        world.startAll()
-        world.run(for: .seconds(3))
-        for node in world.nodes { node.clock.correctWall() }
-        ReinstallCheck.checkAtEnd(of: world)
-        #expect(world.violations.map(\.property) == (unplannedSeconds == 0 ? [] : [13]))
+    func testCorrectedClockExcusesOnlyItsPlannedError() {
+        forEachCase(1...4 as ClosedRange<UInt64>, [0, 10_000] as [Int64]) { seed, unplannedSeconds in
+            var plan = Plan(seed: seed)
+            plan.clocks.wallError = 3_600
+            let world = World(plan)
+            for node in world.nodes { node.clock.jumpWall(by: unplannedSeconds) }
+            world.startAll()
+            world.run(for: .seconds(3))
+            for node in world.nodes { node.clock.correctWall() }
+            ReinstallCheck.checkAtEnd(of: world)
+            XCTAssertEqual(world.violations.map(\.property), (unplannedSeconds == 0 ? [] : [13]))
+        }
     }
 }

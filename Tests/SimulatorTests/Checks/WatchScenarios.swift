@@ -3,7 +3,7 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
 import Raft
-import Testing
+import XCTest
 
 @testable import Simulator
 
@@ -24,7 +24,7 @@ struct WatchFixture {
                 payloadCount: payload.count)
             let stamp = EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime)
             do { try machine.apply(payload.span.bytes, at: stamp, into: &output) } catch {
-                Issue.record("\(error)")
+                XCTFail("\(error)")
             }
             ledger.recordEvents(output, of: header, &findings)
         }

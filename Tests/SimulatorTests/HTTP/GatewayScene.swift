@@ -1,6 +1,7 @@
 import LeaseholdBase
 import LeaseholdReplica
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
@@ -36,7 +37,7 @@ final class GatewayScene {
     }
 
     deinit {
-        #expect(world.violations.isEmpty)
+        assertEmpty(world.violations)
         for caller in callers { caller.stop() }
         for gateway in gateways { gateway.stop() }
         world.discardEvents()

@@ -1,15 +1,17 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
 /// The checks of HTTP clients can fail.
-struct HTTPChecksTests {
-    private var checks: HTTPChecks
-    private var findings = Findings()
-    private let lease: Int
+final class HTTPChecksTests: XCTestCase {
+    private var checks: HTTPChecks!
+    private var findings: Findings!
+    private var lease: Int!
 
-    init() {
+    override func setUp() {
+        findings = Findings()
         var plan = HTTPPlan()
         plan.checksProgress = true
         checks = HTTPChecks(plan)
@@ -22,36 +24,45 @@ struct HTTPChecksTests {
 
     private var properties: [Int] { findings.violations.map(\.property) }
 
-    @Test(arguments: [(19, [11]), (20, [])]) mutating func beliefsMustNotOverlap(second: Int, expected: [Int]) {
-        findings.now = Self.time(second)
-        checks.recordHold(of: lease, by: "two", until: .max, &findings)
-        #expect(properties == expected)
+    func testBeliefsMustNotOverlap() {
+        let cases: [(second: Int, expected: [Int])] = [(19, [11]), (20, [])]
+        forEachCase(cases) { second, expected in
+            findings.now = Self.time(second)
+            checks.recordHold(of: lease, by: "two", until: .max, &findings)
+            XCTAssertEqual(properties, expected)
+        }
     }
 
-    @Test mutating func lossCountsOnlyWhereProgressIsPromised() {
+    func testLossCountsOnlyWhereProgressIsPromised() {
         let other = checks.lease(named: "b", promptness: nil)
         checks.checkLoss(of: other, by: "two", "", &findings)
         checks.checkLoss(of: lease, by: "one", "", &findings)
-        #expect(properties == [38])
+        XCTAssertEqual(properties, [38])
     }
 
     /// The lease is given up at 12 s, and blocked until 17.1 s.
-    @Test(arguments: [(false, 18, []), (false, 19, [39]), (true, 27, []), (true, 28, [39])])
-    mutating func freeLeaseMustBeTakenInTime(hasFault: Bool, second: Int, expected: [Int]) {
-        checks.recordEnd(of: lease, by: "one", at: Self.time(12))
-        checks.recordBlock(of: lease, for: .seconds(5), at: Self.time(12))
-        if hasFault { checks.recordFault(until: Self.time(13)) }
-        findings.now = Self.time(second)
-        checks.checkWaiters(&findings)
-        #expect(properties == expected)
+    func testFreeLeaseMustBeTakenInTime() {
+        let cases: [(hasFault: Bool, second: Int, expected: [Int])] = [
+            (false, 18, []), (false, 19, [39]), (true, 27, []), (true, 28, [39]),
+        ]
+        forEachCase(cases) { hasFault, second, expected in
+            checks.recordEnd(of: lease, by: "one", at: Self.time(12))
+            checks.recordBlock(of: lease, for: .seconds(5), at: Self.time(12))
+            if hasFault { checks.recordFault(until: Self.time(13)) }
+            findings.now = Self.time(second)
+            checks.checkWaiters(&findings)
+            XCTAssertEqual(properties, expected)
+        }
     }
 
-    @Test func programsGetTheirLeasesAndRunTheSameWayTwice() {
+    func testProgramsGetTheirLeasesAndRunTheSameWayTwice() {
         var plan = Plan(profile: .http, seed: 3, faultDuration: 1_500)
         (plan.faults, plan.nodes, plan.core) = ([], 1, [0])
         plan.declared = DeclaredPlan(list: [0], nodes: 1)
         let (first, second) = (Run(plan).run(), Run(plan).run())
-        #expect(first.violations.isEmpty && first.livenessFailures.isEmpty && first.hash == second.hash)
-        #expect(first.statistics.httpTenures >= 4)
+        assertEmpty(first.violations)
+        assertEmpty(first.livenessFailures)
+        XCTAssertEqual(first.hash, second.hash)
+        XCTAssertGreaterThanOrEqual(first.statistics.httpTenures, 4)
     }
 }

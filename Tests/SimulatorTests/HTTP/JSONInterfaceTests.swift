@@ -1,10 +1,15 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Simulator
 
-struct JSONInterfaceTests {
-    private let scene = GatewayScene()
+final class JSONInterfaceTests: XCTestCase {
+    private var scene: GatewayScene!
+
+    override func setUp() {
+        scene = GatewayScene()
+    }
     private static let queue = #"{"name": "a", "ttl": "3s", "wait": "forever", "block": false}"#
 
     private func reference(_ response: HTTPMessage, _ more: String = "") -> String {
@@ -26,45 +31,54 @@ struct JSONInterfaceTests {
 
     // MARK: Waiting
 
-    @Test(arguments: [true, false]) func heldRenewalEndsAtTheGrant(reachesLeader: Bool) {
-        let holder = hold()
-        scene.call(
-            "PUT record/a", "7",
-            fields: ["Leasehold-Claim: \(holder.json["claim"]?.stringValue ?? "")", "If-Match: *"])
-        if !reachesLeader {
-            scene.world.cut([scene.gateways[1].processIndex], [scene.leader.processIndex])
-            scene.world.run(for: .seconds(2))
+    func testHeldRenewalEndsAtTheGrant() {
+        forEachCase([true, false]) { reachesLeader in
+            let holder = hold()
+            scene.call(
+                "PUT record/a", "7",
+                fields: ["Leasehold-Claim: \(holder.json["claim"]?.stringValue ?? "")", "If-Match: *"])
+            if !reachesLeader {
+                scene.world.cut([scene.gateways[1].processIndex], [scene.leader.processIndex])
+                scene.world.run(for: .seconds(2))
+            }
+            let waiter = scene.call("POST acquire", Self.queue, at: 1)
+            XCTAssertEqual(waiter.status, 202)
+            XCTAssertEqual(waiter.json["position"]?.integerValue, 1)
+            let renewal = scene.begin("POST renew", reference(waiter, #", "wait": "20s""#), at: 1)
+            scene.world.run(for: .milliseconds(500))
+            XCTAssertNil(renewal.response)
+            scene.call("POST release", reference(holder))
+            let (grant, milliseconds) = scene.finish(renewal)
+            XCTAssertEqual(grant.status, 200)
+            XCTAssertLessThan(milliseconds, 200)
+            XCTAssertEqual(grant.json["record"]?["bytes"]?.integerValue, 1)
+            // No second renewal has extended the claim, so it is valid for a TTL from the request (trap 67).
+            assertContains((2_800...3_000), grant.json["valid_ms_from_request"]?.integerValue ?? 0)
         }
-        let waiter = scene.call("POST acquire", Self.queue, at: 1)
-        #expect(waiter.status == 202 && waiter.json["position"]?.integerValue == 1)
-        let renewal = scene.begin("POST renew", reference(waiter, #", "wait": "20s""#), at: 1)
-        scene.world.run(for: .milliseconds(500))
-        #expect(renewal.response == nil)
-        scene.call("POST release", reference(holder))
-        let (grant, milliseconds) = scene.finish(renewal)
-        #expect(grant.status == 200 && milliseconds < 200 && grant.json["record"]?["bytes"]?.integerValue == 1)
-        // No second renewal has extended the claim, so it is valid for a TTL from the request (trap 67).
-        #expect((2_800...3_000).contains(grant.json["valid_ms_from_request"]?.integerValue ?? 0))
     }
 
-    @Test func onlyTheCallerKeepsAWaitingClaimAlive() {
+    func testOnlyTheCallerKeepsAWaitingClaimAlive() {
         _ = hold()
         let waiter = scene.call("POST acquire", Self.queue)
         let (held, milliseconds) = scene.finish(scene.begin("POST renew", reference(waiter, #", "wait": "20s""#)))
-        #expect(held.status == 202 && (900...1_005).contains(milliseconds))
+        XCTAssertEqual(held.status, 202)
+        assertContains((900...1_005), milliseconds)
         scene.world.run(for: .milliseconds(2_600))
-        #expect(waiterCount == 0)
+        XCTAssertEqual(waiterCount, 0)
     }
 
-    @Test func renewalIsNotHeldIfOneOfItsClaimsHolds() {
+    func testRenewalIsNotHeldIfOneOfItsClaimsHolds() {
         let claims = [reference(hold()), reference(scene.call("POST acquire", Self.queue))]
         let body = #"{"claims": [\#(claims.joined(separator: ", "))], "wait": "20s"}"#
         let (response, milliseconds) = scene.finish(scene.begin("POST renew-batch", body))
-        #expect(milliseconds < 50 && response.text.contains("token") && response.text.contains("position"))
-        #expect(scene.call("POST release", claims[1]).status == 200 && waiterCount == 0)
+        XCTAssertLessThan(milliseconds, 50)
+        assertContains(response.text, "token")
+        assertContains(response.text, "position")
+        XCTAssertEqual(scene.call("POST release", claims[1]).status, 200)
+        XCTAssertEqual(waiterCount, 0)
     }
 
-    @Test func waiterWithAKeyLearnsOfItsGrantAtOnceAfterALeaderChange() {
+    func testWaiterWithAKeyLearnsOfItsGrantAtOnceAfterALeaderChange() {
         let holder = hold()
         let body = #"{"name": "a", "ttl": "60s", "wait": "forever"}"#
         let waiter = scene.begin("POST acquire", body, fields: ["Idempotency-Key: k"], at: 1)
@@ -73,25 +87,29 @@ struct JSONInterfaceTests {
         scene.world.run(for: .seconds(2))
         scene.call("POST release", reference(holder))
         let (grant, milliseconds) = scene.finish(waiter)
-        #expect(grant.status == 200 && milliseconds < 200)
+        XCTAssertEqual(grant.status, 200)
+        XCTAssertLessThan(milliseconds, 200)
     }
 
-    @Test(arguments: [[], ["Idempotency-Key: k"]]) func blockingAcquireEndsWithoutALeader(fields: [String]) {
-        _ = hold()
-        let body = #"{"name": "a", "wait": "forever"}"#
-        let queued = scene.begin("POST acquire", body, fields: fields)
-        scene.world.run(for: .milliseconds(100))
-        #expect(scene.call("GET /readyz").status == 200)
-        scene.world.cut([scene.gateways[0].processIndex], [0, 1, 2])
-        let (response, milliseconds) = scene.finish(queued)
-        #expect(response.status == 504 && (3_000...3_700).contains(milliseconds))
-        #expect(scene.call("GET /readyz").status == 503)
-        // This one is never sent.
-        #expect(scene.call("POST acquire", body).json["error"]?.stringValue == "unreachable")
+    func testBlockingAcquireEndsWithoutALeader() {
+        forEachCase([[], ["Idempotency-Key: k"]]) { (fields: [String]) in
+            _ = hold()
+            let body = #"{"name": "a", "wait": "forever"}"#
+            let queued = scene.begin("POST acquire", body, fields: fields)
+            scene.world.run(for: .milliseconds(100))
+            XCTAssertEqual(scene.call("GET /readyz").status, 200)
+            scene.world.cut([scene.gateways[0].processIndex], [0, 1, 2])
+            let (response, milliseconds) = scene.finish(queued)
+            XCTAssertEqual(response.status, 504)
+            assertContains((3_000...3_700), milliseconds)
+            XCTAssertEqual(scene.call("GET /readyz").status, 503)
+            // This one is never sent.
+            XCTAssertEqual(scene.call("POST acquire", body).json["error"]?.stringValue, "unreachable")
+        }
     }
 
     /// The second caller names its cluster, which the gateway cannot check yet.
-    @Test func allBlockingAcquiresEndAtAGatewayThatHasNeverReachedANode() {
+    func testAllBlockingAcquiresEndAtAGatewayThatHasNeverReachedANode() {
         let (gateway, body) = (scene.gateways[1], #"{"name": "a", "wait": "forever"}"#)
         let numbered = id(1)
         scene.world.cut([gateway.processIndex], [0, 1, 2])
@@ -99,56 +117,60 @@ struct JSONInterfaceTests {
         gateway.start()
         let calls = [[], numbered, []].map { scene.begin("POST acquire", body, fields: $0, at: 1) }
         scene.world.run(for: .milliseconds(3_200))
-        #expect(calls.map { $0.response?.status } == [503, 503, 503])
+        XCTAssertEqual(calls.map { $0.response?.status }, [503, 503, 503])
     }
 
     // MARK: Request IDs
 
-    @Test func numberedRequestTakesEffectOnceAtAnyServer() {
+    func testNumberedRequestTakesEffectOnceAtAnyServer() {
         let (first, body) = (id(1), #"{"name": "a"}"#)
         let granted = scene.call("POST acquire", body, fields: first)
-        #expect(granted.field("Leasehold-API") == "1" && granted.field("Leasehold-Log-Time") != nil)
-        #expect(reference(scene.call("POST acquire", body, fields: first, at: 1)) == reference(granted))
-        #expect(scene.call("POST acquire", #"{"name": "b"}"#, fields: first).status == 422)
-        #expect(scene.call("POST release", reference(granted), fields: id(2, lowest: 2)).status == 200)
+        XCTAssertEqual(granted.field("Leasehold-API"), "1")
+        XCTAssertNotNil(granted.field("Leasehold-Log-Time"))
+        XCTAssertEqual(reference(scene.call("POST acquire", body, fields: first, at: 1)), reference(granted))
+        XCTAssertEqual(scene.call("POST acquire", #"{"name": "b"}"#, fields: first).status, 422)
+        XCTAssertEqual(scene.call("POST release", reference(granted), fields: id(2, lowest: 2)).status, 200)
         // The caller has promised not to repeat the first request, so this is a late copy.
-        #expect(scene.call("POST acquire", body, fields: first).json["error"]?.stringValue == "request_expired")
+        XCTAssertEqual(scene.call("POST acquire", body, fields: first).json["error"]?.stringValue, "request_expired")
     }
 
-    @Test func cancelPreventsAnAcquireThatArrivesLater() {
+    func testCancelPreventsAnAcquireThatArrivesLater() {
         let acquire = id(1)
-        #expect(
-            scene.call("POST cancel", #"{"name": "a", "request": "00000000000000ff-1"}"#, fields: id(2)).status == 200)
-        #expect(scene.call("POST acquire", #"{"name": "a"}"#, fields: acquire, at: 1).status == 410)
+        XCTAssertEqual(
+            scene.call("POST cancel", #"{"name": "a", "request": "00000000000000ff-1"}"#, fields: id(2)).status, 200)
+        XCTAssertEqual(scene.call("POST acquire", #"{"name": "a"}"#, fields: acquire, at: 1).status, 410)
     }
 
-    @Test func requestForAnotherClusterIsRefused() {
+    func testRequestForAnotherClusterIsRefused() {
         let other = id(1, cluster: String(repeating: "1", count: 32))
         let response = scene.call("POST acquire", #"{"name": "a"}"#, fields: other)
-        #expect(response.json["error"]?.stringValue == "wrong_cluster" && response.field("Leasehold-Cluster") != nil)
+        XCTAssertEqual(response.json["error"]?.stringValue, "wrong_cluster")
+        XCTAssertNotNil(response.field("Leasehold-Cluster"))
         let mistakes = [Array(id(1).dropLast()), id(1, lowest: 2), id(1 << 62), id(1) + ["Idempotency-Key: k"]]
-        for fields in mistakes { #expect(scene.call("POST acquire", #"{"name": "a"}"#, fields: fields).status == 400) }
-        #expect(scene.call("POST acquire", #"{"name": "a"}"#).status == 200)
+        for fields in mistakes {
+            XCTAssertEqual(scene.call("POST acquire", #"{"name": "a"}"#, fields: fields).status, 400)
+        }
+        XCTAssertEqual(scene.call("POST acquire", #"{"name": "a"}"#).status, 200)
     }
 
     // MARK: Records and names
 
-    @Test func writeUnderAClaimNeedsAVersion() {
+    func testWriteUnderAClaimNeedsAVersion() {
         let claim = "Leasehold-Claim: \(hold().json["claim"]?.stringValue ?? "")"
-        #expect(scene.call("PUT record/a", "1", fields: [claim]).status == 428)
-        #expect(scene.call("DELETE record/a", fields: [claim]).status == 428)
+        XCTAssertEqual(scene.call("PUT record/a", "1", fields: [claim]).status, 428)
+        XCTAssertEqual(scene.call("DELETE record/a", fields: [claim]).status, 428)
         let first = "If-Match: \(scene.call("PUT record/a", "1", fields: [claim, "If-Match: *"]).field("ETag") ?? "")"
-        #expect(scene.call("PUT record/a", "2", fields: [claim, first]).status == 200)
-        #expect(scene.call("PUT record/a", "late", fields: [claim, first]).status == 412)
+        XCTAssertEqual(scene.call("PUT record/a", "2", fields: [claim, first]).status, 200)
+        XCTAssertEqual(scene.call("PUT record/a", "late", fields: [claim, first]).status, 412)
     }
 
-    @Test func everyRouteTakesTheNameAsAParameter() {
+    func testEveryRouteTakesTheNameAsAParameter() {
         scene.call("POST acquire", #"{"name": "/a//b"}"#)
-        #expect(scene.call("GET lease?name=/a//b").json["holders"]?.firstElement != nil)
-        #expect(scene.call("GET members/?name=%2Fa%2F%2Fb").json["members"]?.firstElement != nil)
-        #expect(scene.call("GET history?name=/a//b").status == 200)
-        #expect(scene.call("PUT record?name=x//y", "1", fields: ["If-None-Match: *"]).status == 200)
-        #expect(scene.call("GET record/x//y").text == "1")
-        #expect(scene.call("GET lease/a?name=b").status == 400)
+        XCTAssertNotNil(scene.call("GET lease?name=/a//b").json["holders"]?.firstElement)
+        XCTAssertNotNil(scene.call("GET members/?name=%2Fa%2F%2Fb").json["members"]?.firstElement)
+        XCTAssertEqual(scene.call("GET history?name=/a//b").status, 200)
+        XCTAssertEqual(scene.call("PUT record?name=x//y", "1", fields: ["If-None-Match: *"]).status, 200)
+        XCTAssertEqual(scene.call("GET record/x//y").text, "1")
+        XCTAssertEqual(scene.call("GET lease/a?name=b").status, 400)
     }
 }

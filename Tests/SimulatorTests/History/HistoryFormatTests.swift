@@ -1,18 +1,21 @@
 import LeaseModel
 import LeaseholdBase
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
-struct HistoryFormatTests {
-    @Test(arguments: PossibleHistoryTests.stories + ImpossibleHistoryTests.stories)
-    func historiesRoundTrip(story: HistoryScenario) throws {
-        let text = story.history.lines()
-        let read = try History(lines: Array(text.utf8))
-        #expect(read == story.history)
-        #expect(read.lines() == text)
+final class HistoryFormatTests: XCTestCase {
+    func testHistoriesRoundTrip() {
+        let cases = PossibleHistoryTests.stories + ImpossibleHistoryTests.stories
+        forEachCase(cases) { story in
+            let text = story.history.lines()
+            let read = try History(lines: Array(text.utf8))
+            XCTAssertEqual(read, story.history)
+            XCTAssertEqual(read.lines(), text)
+        }
     }
 
-    @Test func everyAnswerRoundTrips() throws {
+    func testEveryAnswerRoundTrips() throws {
         let errors: [LeaseError] = [
             .nameInvalid, .holderInvalid, .valueTooLong, .capacityMismatch, .notSupported, .claimUnknown,
             .requestExpired,
@@ -41,7 +44,7 @@ struct HistoryFormatTests {
                 client: 1, invokedAt: 1, completedAt: 2,
                 input: .renew(statuses.indices.map { Renewal(claimID: ClaimID(UInt64($0))) }),
                 result: .done(.renewed(statuses)), validUntil: [0, 0, 0, 0, 11]))
-        #expect(try History(lines: Array(history.lines().utf8)) == history)
+        XCTAssertEqual(try History(lines: Array(history.lines().utf8)), history)
     }
 
     static let header = #"{"history":1,"seed":7,"clocks":1}"#
@@ -76,24 +79,26 @@ struct HistoryFormatTests {
         (header + "\n" + String(repeating: "[", count: 100_000), 2, "nested too deeply"),
     ]
 
-    @Test(arguments: damaged) func errorsIncludeTheLineNumber(text: String, line: Int, word: String) {
-        let error = #expect(throws: HistoryError.self) { try History(lines: Array(text.utf8)) }
-        #expect(error?.line == line)
-        #expect(error?.message.contains(word) == true, "\(error?.description ?? "")")
+    func testErrorsIncludeTheLineNumber() {
+        forEachCase(Self.damaged) { text, line, word in
+            let error = assertThrows(HistoryError.self) { try History(lines: Array(text.utf8)) }
+            XCTAssertEqual(error?.line, line)
+            XCTAssertEqual(error?.message.contains(word), true, "\(error?.description ?? "")")
+        }
     }
 
-    @Test func truncatedFileIsRejected() throws {
+    func testTruncatedFileIsRejected() throws {
         let lines = PossibleHistoryTests.stories[20].history.lines().split(separator: "\n")
         let text = lines.dropLast().joined(separator: "\n")
-        let error = #expect(throws: HistoryError.self) { try History(lines: Array(text.utf8)) }
-        #expect(error?.message.contains("it is truncated") == true)
+        let error = assertThrows(HistoryError.self) { try History(lines: Array(text.utf8)) }
+        XCTAssertEqual(error?.message.contains("it is truncated"), true)
         // A file without the number of lines is accepted.
         let short = try History(lines: Array((Self.header + "\n" + Self.call).utf8))
-        #expect(short.operations.count == 1)
+        XCTAssertEqual(short.operations.count, 1)
     }
 
     /// Reading a damaged file ends with an error or a history.
-    @Test func damagedFileNeverTraps() {
+    func testDamagedFileNeverTraps() {
         var random = RandomSource(seed: 3)
         let text = Array(PossibleHistoryTests.stories[20].history.lines().utf8)
         var refused = 0
@@ -106,6 +111,6 @@ struct HistoryFormatTests {
             }
             do throws(HistoryError) { _ = try History(lines: damaged) } catch { refused += 1 }
         }
-        #expect(refused > 300)
+        XCTAssertGreaterThan(refused, 300)
     }
 }

@@ -2,23 +2,24 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
 import Simulator
-import Testing
+import XCTest
 
 /// A history written by hand. Times are small numbers, each client has the label `cN`, and the default lease is `a`.
-struct HistoryScenario: CustomTestStringConvertible, Sendable {
-    var testDescription: String
+struct HistoryScenario: CustomStringConvertible, Sendable {
+    var description: String
     var history = History()
     private var sequence: UInt64 = 0
 
     /// Creates a history with a title.
     init(_ title: String, trusted: Bool = true, _ tell: (inout HistoryScenario) -> Void) {
-        testDescription = title
+        description = title
         history.hasReliableClocks = trusted
         tell(&self)
     }
 
     private mutating func add(
-        _ client: Int, _ input: Operation.Input, _ from: UInt64, _ to: UInt64, _ result: Operation.Result,
+        _ client: Int, _ input: Simulator.Operation.Input, _ from: UInt64, _ to: UInt64,
+        _ result: Simulator.Operation.Result,
         validUntil: [UInt64] = []
     ) {
         sequence += 1
@@ -29,7 +30,9 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
                 invokedAt: from, completedAt: to, input: input, result: result, validUntil: validUntil))
     }
 
-    private func asks(_ client: Int, _ name: String, _ value: [UInt8], _ isManaged: Bool = false) -> Operation.Input {
+    private func asks(_ client: Int, _ name: String, _ value: [UInt8], _ isManaged: Bool = false)
+        -> Simulator.Operation.Input
+    {
         .acquire(Acquire(name: name, holder: "c\(client)", ttl: Nanoseconds(100), value: value), isManaged: isManaged)
     }
 
@@ -72,7 +75,7 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
 
     /// An acquire without an answer, or without an effect.
     mutating func acquire(
-        _ client: Int, _ from: UInt64, _ to: UInt64 = .max, _ result: Operation.Result = .unanswered
+        _ client: Int, _ from: UInt64, _ to: UInt64 = .max, _ result: Simulator.Operation.Result = .unanswered
     ) {
         add(client, asks(client, "a", []), from, to, result)
     }
@@ -116,16 +119,16 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
         _ client: Int, _ token: UInt64, _ value: UInt8, _ from: UInt64, _ to: UInt64 = .max, open: Bool = false
     ) {
         let update = Update(claim: ClaimReference(id: ClaimID(token), name: "a"), value: [value])
-        let done = Operation.Result.done(.outcome(.updated(claim: ClaimID(token))))
+        let done = Simulator.Operation.Result.done(.outcome(.updated(claim: ClaimID(token))))
         add(client, .update(update), from, to, open ? .unknown : done)
     }
 
     /// A cancellation of an acquire.
     mutating func cancel(
         _ client: Int, _ target: RequestID, _ from: UInt64, _ to: UInt64, _ found: Cancellation? = nil,
-        otherwise: Operation.Result = .unknown
+        otherwise: Simulator.Operation.Result = .unknown
     ) {
-        let result = found.map { Operation.Result.done(.outcome(.cancelled($0))) } ?? otherwise
+        let result = found.map { Simulator.Operation.Result.done(.outcome(.cancelled($0))) } ?? otherwise
         add(client, .cancel(Cancel(target: target, name: "a")), from, to, result)
     }
 

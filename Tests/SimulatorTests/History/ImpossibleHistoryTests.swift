@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseholdBase
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// Histories that cannot have happened.
-struct ImpossibleHistoryTests {
+final class ImpossibleHistoryTests: XCTestCase {
     static let stories: [HistoryScenario] = [
         HistoryScenario("a claim holds after its release found no claim") {
             $0.grant(1, 5, 0, 10, until: 150)
@@ -187,28 +188,32 @@ struct ImpossibleHistoryTests {
         },
     ]
 
-    @Test(arguments: stories) func impossibleHistoryIsFound(story: HistoryScenario) {
-        let result = LinearizabilityChecker().check(story.history)
-        #expect(result.violations.count == 1)
-        #expect(result.undecidedNames == [])
+    func testImpossibleHistoryIsFound() {
+        forEachCase(Self.stories) { story in
+            let result = LinearizabilityChecker().check(story.history)
+            XCTAssertEqual(result.violations.count, 1)
+            XCTAssertEqual(result.undecidedNames, [])
+        }
     }
 
-    @Test func violationNamesTheCallAndTheConflict() throws {
+    func testViolationNamesTheCallAndTheConflict() throws {
         let story = HistoryScenario("stale") {
             $0.grant(1, 5, 0, 10_000)
             $0.release(1, 5, 20_000, 30_000)
             $0.read(2, 5, of: 1, 40_000, 50_000)
         }
-        let violation = try #require(LinearizabilityChecker().check(story.history).violations.first)
-        #expect(violation.property == 18 && violation.process == "client 2" && violation.detectedAt == 50_000)
-        #expect(
-            violation.fact == "call 2: get a from 0.000040 s to 0.000050 s: at 50000 held by c1 with 5 for 0.000000 s")
-        #expect(
-            violation.conflictingFact
-                == "a is free after 5 after call 1: release a c5 from 0.000020 s to 0.000030 s: claim c5 released")
+        let violation = try XCTUnwrap(LinearizabilityChecker().check(story.history).violations.first)
+        XCTAssertEqual(violation.property, 18)
+        XCTAssertEqual(violation.process, "client 2")
+        XCTAssertEqual(violation.detectedAt, 50_000)
+        XCTAssertEqual(
+            violation.fact, "call 2: get a from 0.000040 s to 0.000050 s: at 50000 held by c1 with 5 for 0.000000 s")
+        XCTAssertEqual(
+            violation.conflictingFact,
+            "a is free after 5 after call 1: release a c5 from 0.000020 s to 0.000030 s: claim c5 released")
     }
 
-    @Test func undecidedSearchIsReported() {
+    func testUndecidedSearchIsReported() {
         var checker = LinearizabilityChecker()
         checker.maxSteps = 1_000
         // Twenty simultaneous calls without a valid order. The search would have to try every subset.
@@ -223,6 +228,7 @@ struct ImpossibleHistoryTests {
             story.release(1, 10, 1_001, 1_002)
         }
         let result = checker.check(story.history)
-        #expect(result.undecidedNames == ["a"] && result.violations == [])
+        XCTAssertEqual(result.undecidedNames, ["a"])
+        XCTAssertEqual(result.violations, [])
     }
 }

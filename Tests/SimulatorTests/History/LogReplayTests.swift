@@ -4,10 +4,11 @@ import LeaseholdBase
 import LeaseholdWire
 import Raft
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// The checker that uses the log.
-struct LogReplayTests {
+final class LogReplayTests: XCTestCase {
     private func violated(_ history: History, _ fixture: HistoryFixture) -> [Int] {
         LogReplayChecker.check(history, fixture.log).violations.map(\.property)
     }
@@ -20,7 +21,7 @@ struct LogReplayTests {
     }
 
     /// Settings must have been valid between request and response.
-    @Test func settingsReadsMatchTheirTime() {
+    func testSettingsReadsMatchTheirTime() {
         var fixture = HistoryFixture()
         fixture.pulse()
         var changed = Settings.initial
@@ -35,14 +36,16 @@ struct LogReplayTests {
                 client: 1, invokedAt: asked, completedAt: completedAt, settings: settings)
             return LogReplayChecker.check(fixture.history, fixture.log, settings: [read]).violations.map(\.property)
         }
-        #expect(violations(0, 1, .initial) == [] && violations(0, after, .initial) == [])
-        #expect(violations(0, after, changed) == [] && violations(after, after, changed) == [])
-        #expect(violations(0, 1, changed) == [18])
-        #expect(violations(after, after, .initial) == [18])
+        XCTAssertEqual(violations(0, 1, .initial), [])
+        XCTAssertEqual(violations(0, after, .initial), [])
+        XCTAssertEqual(violations(0, after, changed), [])
+        XCTAssertEqual(violations(after, after, changed), [])
+        XCTAssertEqual(violations(0, 1, changed), [18])
+        XCTAssertEqual(violations(after, after, .initial), [18])
     }
 
     /// What clients learn about rights must have been true between request and response.
-    @Test func observedRightsMatchTheRules() {
+    func testObservedRightsMatchTheRules() {
         let fixture = held()
         func violations(_ fact: LogReplayChecker.RightsObservation.Fact) -> [Int] {
             let observation = LogReplayChecker.RightsObservation(
@@ -50,14 +53,14 @@ struct LogReplayTests {
             return LogReplayChecker.check(fixture.history, fixture.log, rights: [observation]).violations.map(
                 \.property)
         }
-        #expect(violations(.allowed(identity: "admin/a", .hold, name: "a")) == [])
-        #expect(violations(.denied(identity: "admin/a", .hold, name: "a")) == [17])
-        #expect(violations(.denied(identity: "client/a", .manage, name: "a")) == [])
-        #expect(violations(.changed(.block("client/a"), version: 0)) == [17])
+        XCTAssertEqual(violations(.allowed(identity: "admin/a", .hold, name: "a")), [])
+        XCTAssertEqual(violations(.denied(identity: "admin/a", .hold, name: "a")), [17])
+        XCTAssertEqual(violations(.denied(identity: "client/a", .manage, name: "a")), [])
+        XCTAssertEqual(violations(.changed(.block("client/a"), version: 0)), [17])
     }
 
     /// Answers about tokens, past tenures and queues must match their entry, which must not be older than the request.
-    @Test func queriesMatchTheirTime() {
+    func testQueriesMatchTheirTime() {
         var fixture = held()
         fixture.wait(10)
         let before = fixture.now
@@ -72,15 +75,18 @@ struct LogReplayTests {
         let token = FencingToken(2)
         let holds = LeaseQuery.Answer.tokenStatus(.current(validFor: .seconds(1), capacity: 1), of: token)
         let isOver = LeaseQuery.Answer.tokenStatus(.notCurrent(newest: nil), of: token)
-        #expect(violations(before, 2, holds) == [] && violations(before, 3, isOver) == [])
-        #expect(violations(before, 3, holds) == [18] && violations(before, 2, isOver) == [18])
-        #expect(violations(fixture.now, 2, holds) == [18], "a deposed leader says so")
-        #expect(violations(fixture.now, 3, .queue([])) == [] && violations(fixture.now, 3, .history([])) == [18])
-        #expect(violations(fixture.now, 4, isOver) == [18], "there is no such entry")
+        XCTAssertEqual(violations(before, 2, holds), [])
+        XCTAssertEqual(violations(before, 3, isOver), [])
+        XCTAssertEqual(violations(before, 3, holds), [18])
+        XCTAssertEqual(violations(before, 2, isOver), [18])
+        XCTAssertEqual(violations(fixture.now, 2, holds), [18], "a deposed leader says so")
+        XCTAssertEqual(violations(fixture.now, 3, .queue([])), [])
+        XCTAssertEqual(violations(fixture.now, 3, .history([])), [18])
+        XCTAssertEqual(violations(fixture.now, 4, isOver), [18], "there is no such entry")
     }
 
     /// The client core must send what its client requested.
-    @Test func changedRequestIsFound() {
+    func testChangedRequestIsFound() {
         for (isChanged, isWaiting) in [(false, false), (true, false), (false, true)] {
             var fixture = HistoryFixture()
             fixture.pulse()
@@ -91,12 +97,12 @@ struct LogReplayTests {
             // A waiting client may repeat its acquire with the remaining wait time.
             let sent = Acquire(name: "a", holder: "x", ttl: .seconds(1), wait: isWaiting ? .upTo(.seconds(2)) : .none)
             fixture.call(1, .acquire(asked, isManaged: false), Command(header, .acquire(sent)), header.request)
-            #expect(violated(fixture.history, fixture) == (isChanged ? [20] : []))
+            XCTAssertEqual(violated(fixture.history, fixture), (isChanged ? [20] : []))
         }
     }
 
     /// An acquire may return an earlier claim that a renewal has found valid.
-    @Test func resumedClaimNeedsNoEntry() {
+    func testResumedClaimNeedsNoEntry() {
         for isTrue in [true, false] {
             var fixture = held()
             fixture.wait(10)
@@ -108,7 +114,7 @@ struct LogReplayTests {
             fixture.wait(1)
             fixture.history.recordCompletion(
                 of: number, .done(.outcome(.acquired(claim: ClaimID(2), status))), validUntil: [0], at: fixture.now)
-            #expect(violated(fixture.history, fixture) == (isTrue ? [] : [20]))
+            XCTAssertEqual(violated(fixture.history, fixture), (isTrue ? [] : [20]))
         }
     }
 
@@ -120,97 +126,104 @@ struct LogReplayTests {
     private static let steps = 600
     #endif
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>) func modelMatchesStateMachine(seed: UInt64) {
-        var random = RandomSource(seed: seed)
-        var fixture = HistoryFixture()
-        fixture.pulse()
-        var requests: [(RequestHeader, Command, Operation.Input)] = []
-        for _ in 0..<Self.steps {
-            let client = Int(random.below(4)) + 1
-            let name = ["a", "b", "bc", "c"][Int(random.below(4))]
-            let last = fixture.log.lastIndex.rawValue
-            let claim = ClaimID(last - min(last, random.below(30)))
-            switch random.below(12) {
-            case 0, 1, 2:
-                fixture.acquire(client, name, ttl: Int64(500 + random.below(3_000)), value: [UInt8(random.below(9))])
-            case 3: fixture.release(client, claim, random.chance(1, in: 3) ? "" : name)
-            case 4:
-                fixture.renew(
-                    client, (0..<3).map { Renewal(claimID: ClaimID(claim.rawValue + $0), name: $0 == 0 ? name : "") })
-            case 5:
-                let header = fixture.makeHeader(client)
-                let update = Update(
-                    claim: ClaimReference(id: claim, name: random.chance(1, in: 2) ? name : ""), value: [1, 2])
-                fixture.call(client, .update(update), Command(header, .update(update)), header.request)
-            case 6:
-                let header = fixture.makeHeader(client)
-                let target = RequestID(
-                    instance: ClientInstance(100 + 1 + random.below(4)),
-                    sequence: RequestSequence(1 + random.below(header.request.sequence.rawValue + 3)))
-                let cancel = Cancel(target: target, name: name)
-                fixture.call(client, .cancel(cancel), Command(header, .cancel(cancel)), header.request)
-            case 7: fixture.get(client, name, stale: random.chance(1, in: 2))
-            case 8:
-                fixture.list(
-                    client, ["", "b", "bc", "x"][Int(random.below(4))], after: random.chance(1, in: 2) ? "" : "b",
-                    limit: Int(random.below(4)))
-            case 9:
-                // The command is remembered and repeated later.
-                let header = fixture.makeHeader(client, settles: false)
-                let acquire = Acquire(name: name, holder: "c\(client)", ttl: .seconds(1))
-                requests.append((header, Command(header, .acquire(acquire)), .acquire(acquire, isManaged: false)))
-                fixture.call(
-                    client, .acquire(acquire, isManaged: false), Command(header, .acquire(acquire)), header.request)
-            case 10:
-                guard let (_, command, _) = requests.popLast() else { break }
-                fixture.commit(command)
-            default: fixture.wait(Int64(random.below(random.chance(1, in: 40) ? 700_000 : 900)))
+    func testModelMatchesStateMachine() {
+        forEachCase(1...12 as ClosedRange<UInt64>) { seed in
+            var random = RandomSource(seed: seed)
+            var fixture = HistoryFixture()
+            fixture.pulse()
+            var requests: [(RequestHeader, Command, Simulator.Operation.Input)] = []
+            for _ in 0..<Self.steps {
+                let client = Int(random.below(4)) + 1
+                let name = ["a", "b", "bc", "c"][Int(random.below(4))]
+                let last = fixture.log.lastIndex.rawValue
+                let claim = ClaimID(last - min(last, random.below(30)))
+                switch random.below(12) {
+                case 0, 1, 2:
+                    fixture.acquire(
+                        client, name, ttl: Int64(500 + random.below(3_000)), value: [UInt8(random.below(9))])
+                case 3: fixture.release(client, claim, random.chance(1, in: 3) ? "" : name)
+                case 4:
+                    fixture.renew(
+                        client,
+                        (0..<3).map { Renewal(claimID: ClaimID(claim.rawValue + $0), name: $0 == 0 ? name : "") })
+                case 5:
+                    let header = fixture.makeHeader(client)
+                    let update = Update(
+                        claim: ClaimReference(id: claim, name: random.chance(1, in: 2) ? name : ""), value: [1, 2])
+                    fixture.call(client, .update(update), Command(header, .update(update)), header.request)
+                case 6:
+                    let header = fixture.makeHeader(client)
+                    let target = RequestID(
+                        instance: ClientInstance(100 + 1 + random.below(4)),
+                        sequence: RequestSequence(1 + random.below(header.request.sequence.rawValue + 3)))
+                    let cancel = Cancel(target: target, name: name)
+                    fixture.call(client, .cancel(cancel), Command(header, .cancel(cancel)), header.request)
+                case 7: fixture.get(client, name, stale: random.chance(1, in: 2))
+                case 8:
+                    fixture.list(
+                        client, ["", "b", "bc", "x"][Int(random.below(4))], after: random.chance(1, in: 2) ? "" : "b",
+                        limit: Int(random.below(4)))
+                case 9:
+                    // The command is remembered and repeated later.
+                    let header = fixture.makeHeader(client, settles: false)
+                    let acquire = Acquire(name: name, holder: "c\(client)", ttl: .seconds(1))
+                    requests.append((header, Command(header, .acquire(acquire)), .acquire(acquire, isManaged: false)))
+                    fixture.call(
+                        client, .acquire(acquire, isManaged: false), Command(header, .acquire(acquire)), header.request)
+                case 10:
+                    guard let (_, command, _) = requests.popLast() else { break }
+                    fixture.commit(command)
+                default: fixture.wait(Int64(random.below(random.chance(1, in: 40) ? 700_000 : 900)))
+                }
+                if random.chance(1, in: 8) { fixture.pulse() }
             }
-            if random.chance(1, in: 8) { fixture.pulse() }
+            let state = LogReplayChecker.NodeLeases(
+                label: "node 1", page: fixture.machine.list(prefix: "", limit: 1_000))
+            let result = LogReplayChecker.check(fixture.history, fixture.log, nodeLeases: [state])
+            XCTAssertEqual(result.violations, [])
+            XCTAssertGreaterThan(result.comparedCount, Self.steps / 2)
+            XCTAssertNil(result.firstMissingEntry)
         }
-        let state = LogReplayChecker.NodeLeases(label: "node 1", page: fixture.machine.list(prefix: "", limit: 1_000))
-        let result = LogReplayChecker.check(fixture.history, fixture.log, nodeLeases: [state])
-        #expect(result.violations == [])
-        #expect(result.comparedCount > Self.steps / 2 && result.firstMissingEntry == nil)
     }
 
-    @Test func wrongTokenIsFound() {
+    func testWrongTokenIsFound() {
         let fixture = held()
         let other = Outcome.acquired(
             claim: ClaimID(2), .holding(token: FencingToken(9), validFor: .milliseconds(1_000)))
-        #expect(violated(fixture.history, fixture) == [])
-        #expect(violated(fixture.lastCall(says: .outcome(other)), fixture) == [17])
+        XCTAssertEqual(violated(fixture.history, fixture), [])
+        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(other)), fixture), [17])
     }
 
-    @Test func tooLongValidityIsFound() {
+    func testTooLongValidityIsFound() {
         let fixture = held()
         let other = Outcome.acquired(
             claim: ClaimID(2), .holding(token: FencingToken(2), validFor: .milliseconds(1_001)))
-        #expect(violated(fixture.lastCall(says: .outcome(other)), fixture) == [17])
+        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(other)), fixture), [17])
     }
 
-    @Test func wrongHolderInErrorIsFound() {
+    func testWrongHolderInErrorIsFound() {
         var fixture = held()
         fixture.acquire(2, "a")
         guard case .outcome(.refused(.held(var held))) = fixture.lastAnswer else {
-            Issue.record("it was held")
+            XCTFail("it was held")
             return
         }
-        #expect(violated(fixture.history, fixture) == [])
+        XCTAssertEqual(violated(fixture.history, fixture), [])
         held.token = FencingToken(1)
-        #expect(violated(fixture.lastCall(says: .outcome(.refused(.held(held)))), fixture) == [17])
+        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(.refused(.held(held)))), fixture), [17])
     }
 
-    @Test func wrongReleaseReasonIsFound() {
+    func testWrongReleaseReasonIsFound() {
         var fixture = held()
         fixture.release(1, ClaimID(2))
-        #expect(violated(fixture.history, fixture) == [])
-        #expect(violated(fixture.lastCall(says: .outcome(.released(claim: ClaimID(2), .expired))), fixture) == [15])
-        #expect(violated(fixture.lastCall(says: .outcome(.refused(.claimUnknown))), fixture) == [15])
+        XCTAssertEqual(violated(fixture.history, fixture), [])
+        XCTAssertEqual(
+            violated(fixture.lastCall(says: .outcome(.released(claim: ClaimID(2), .expired))), fixture), [15])
+        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(.refused(.claimUnknown))), fixture), [15])
     }
 
     /// A blocked waiter ends in the same entry, and displaces the record of the revoked claim.
-    @Test func revocationReportsItsReasonEvenIfTheClaimIsForgotten() {
+    func testRevocationReportsItsReasonEvenIfTheClaimIsForgotten() {
         var fixture = held()
         func header(_ client: Int, _ identity: String) -> RequestHeader {
             var header = fixture.makeHeader(client)
@@ -226,22 +239,22 @@ struct LogReplayTests {
         let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .now, by: "ana")
         let request = header(3, "admin/ana")
         fixture.call(3, .forceEnd(revocation), Command(request, .forceEnd(revocation)), request.request)
-        #expect(fixture.machine.status(of: ClaimID(2)) == .unknown)
-        #expect(violated(fixture.history, fixture) == [])
+        XCTAssertEqual(fixture.machine.status(of: ClaimID(2)), .unknown)
+        XCTAssertEqual(violated(fixture.history, fixture), [])
     }
 
-    @Test func renewalOfEndedClaimIsFound() {
+    func testRenewalOfEndedClaimIsFound() {
         var fixture = held()
         fixture.wait(2_000)
         fixture.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
-        #expect(fixture.lastAnswer == .renewed([.ended(.expired)]))
-        #expect(violated(fixture.history, fixture) == [])
+        XCTAssertEqual(fixture.lastAnswer, .renewed([.ended(.expired)]))
+        XCTAssertEqual(violated(fixture.history, fixture), [])
         let holds = ClaimStatus.holding(token: FencingToken(2), validFor: .milliseconds(1_000))
-        #expect(violated(fixture.lastCall(says: .renewed([holds])), fixture) == [15])
-        #expect(violated(fixture.lastCall(says: .renewed([])), fixture) == [15])
+        XCTAssertEqual(violated(fixture.lastCall(says: .renewed([holds])), fixture), [15])
+        XCTAssertEqual(violated(fixture.lastCall(says: .renewed([])), fixture), [15])
     }
 
-    @Test func renewalWithoutEntryIsFound() {
+    func testRenewalWithoutEntryIsFound() {
         var fixture = held()
         let items = [Renewal(claimID: ClaimID(2), name: "a")]
         fixture.renew(1, items)
@@ -249,42 +262,42 @@ struct LogReplayTests {
         fixture.wait(10)
         let number = fixture.begin(1, .renew(items))
         fixture.history.recordCompletion(of: number, .done(answer), at: fixture.now)
-        #expect(violated(fixture.history, fixture) == [15])
+        XCTAssertEqual(violated(fixture.history, fixture), [15])
     }
 
-    @Test func wrongReadIsFound() {
+    func testWrongReadIsFound() {
         var fixture = held()
         for isStale in [false, true] {
             fixture.get(2, "a", stale: isStale)
-            #expect(violated(fixture.history, fixture) == [])
+            XCTAssertEqual(violated(fixture.history, fixture), [])
             guard case .lease(var answer) = fixture.lastAnswer else { return }
             answer.lease.holders[0].value = [8]
-            #expect(violated(fixture.lastCall(says: .lease(answer)), fixture) == [18])
+            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [18])
             answer.lease.holders = []
-            #expect(violated(fixture.lastCall(says: .lease(answer)), fixture) == [18])
+            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [18])
             answer.metadata.index = LogIndex(99)
-            #expect(violated(fixture.lastCall(says: .lease(answer)), fixture) == [18])
+            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [18])
         }
         fixture.list(2, "")
-        #expect(violated(fixture.history, fixture) == [])
+        XCTAssertEqual(violated(fixture.history, fixture), [])
         guard case .page(var page) = fixture.lastAnswer else { return }
         page.page.leases = []
-        #expect(violated(fixture.lastCall(says: .page(page)), fixture) == [18])
+        XCTAssertEqual(violated(fixture.lastCall(says: .page(page)), fixture), [18])
     }
 
-    @Test func onlyStaleReadMayReturnOldState() {
+    func testOnlyStaleReadMayReturnOldState() {
         var fixture = HistoryFixture()
         fixture.pulse()
         let free = LeaseResponse(metadata: ReadMetadata(index: LogIndex(1)), lease: fixture.machine.lease(named: "a"))
         fixture.acquire(1, "a")
         fixture.get(2, "a")
-        #expect(violated(fixture.lastCall(says: .lease(free)), fixture) == [18])
+        XCTAssertEqual(violated(fixture.lastCall(says: .lease(free)), fixture), [18])
         fixture.get(2, "a", stale: true)
         fixture.history = fixture.lastCall(says: .lease(free))
-        #expect(violated(fixture.history, fixture) == [])
+        XCTAssertEqual(violated(fixture.history, fixture), [])
     }
 
-    @Test func readFromTheFutureIsFound() {
+    func testReadFromTheFutureIsFound() {
         var fixture = held()
         let number = fixture.begin(2, .get(name: "b", isStale: true))
         let completedAt = fixture.now
@@ -294,50 +307,52 @@ struct LogReplayTests {
         fixture.history.recordCompletion(
             of: number, .done(.lease(LeaseResponse(metadata: metadata, lease: fixture.machine.lease(named: "b")))),
             at: completedAt)
-        #expect(violated(fixture.history, fixture) == [18])
+        XCTAssertEqual(violated(fixture.history, fixture), [18])
     }
 
     /// The client core does not report a grant that is being cancelled. Its own answer instead does not come from the
     /// cluster.
-    @Test(arguments: [false, true]) func onlyCancelledGrantMayBeReportedAsEnded(isUndone: Bool) {
-        var fixture = HistoryFixture()
-        fixture.pulse()
-        let header = fixture.makeHeader(1)
-        let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
-        let number = fixture.begin(1, .acquire(acquire, isManaged: false), header.request)
-        if isUndone {
-            let cancel = Cancel(target: header.request, name: "a")
-            _ = fixture.begin(1, .cancel(cancel), fixture.makeHeader(1, settles: false).request)
+    func testOnlyCancelledGrantMayBeReportedAsEnded() {
+        forEachCase([false, true]) { isUndone in
+            var fixture = HistoryFixture()
+            fixture.pulse()
+            let header = fixture.makeHeader(1)
+            let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
+            let number = fixture.begin(1, .acquire(acquire, isManaged: false), header.request)
+            if isUndone {
+                let cancel = Cancel(target: header.request, name: "a")
+                _ = fixture.begin(1, .cancel(cancel), fixture.makeHeader(1, settles: false).request)
+            }
+            fixture.commit(Command(header, .acquire(acquire)))
+            fixture.wait(1)
+            let reported = Outcome.acquired(claim: ClaimID(2), .ended(.cancelled))
+            fixture.history.recordCompletion(of: number, .done(.outcome(reported)), at: fixture.now)
+            XCTAssertEqual(violated(fixture.history, fixture), (isUndone ? [] : [17]))
+            // The claim holds until the cancellation arrives.
+            fixture.get(2, "a")
+            assertEmpty(LinearizabilityChecker().check(fixture.history).violations)
         }
-        fixture.commit(Command(header, .acquire(acquire)))
-        fixture.wait(1)
-        let reported = Outcome.acquired(claim: ClaimID(2), .ended(.cancelled))
-        fixture.history.recordCompletion(of: number, .done(.outcome(reported)), at: fixture.now)
-        #expect(violated(fixture.history, fixture) == (isUndone ? [] : [17]))
-        // The claim holds until the cancellation arrives.
-        fixture.get(2, "a")
-        #expect(LinearizabilityChecker().check(fixture.history).violations.isEmpty)
     }
 
-    @Test func loggedRequestReportedWithoutEffectIsFound() {
+    func testLoggedRequestReportedWithoutEffectIsFound() {
         var fixture = held()
-        #expect(violated(fixture.lastCall(is: .notDone), fixture) == [20])
-        #expect(violated(fixture.lastCall(is: .unknown), fixture) == [])
+        XCTAssertEqual(violated(fixture.lastCall(is: .notDone), fixture), [20])
+        XCTAssertEqual(violated(fixture.lastCall(is: .unknown), fixture), [])
         fixture.release(1, ClaimID(2))
-        #expect(violated(fixture.lastCall(is: .notDone), fixture) == [20])
+        XCTAssertEqual(violated(fixture.lastCall(is: .notDone), fixture), [20])
     }
 
-    @Test func completedRequestWithoutEntryIsFound() {
+    func testCompletedRequestWithoutEntryIsFound() {
         var fixture = held()
         let acquire = Acquire(name: "b", holder: "c1", ttl: .seconds(1))
         let number = fixture.begin(1, .acquire(acquire, isManaged: false), fixture.makeHeader(1).request)
         let outcome = Outcome.acquired(
             claim: ClaimID(3), .holding(token: FencingToken(3), validFor: .milliseconds(1_000)))
         fixture.history.recordCompletion(of: number, .done(.outcome(outcome)), at: fixture.now)
-        #expect(violated(fixture.history, fixture) == [20])
+        XCTAssertEqual(violated(fixture.history, fixture), [20])
     }
 
-    @Test func effectBeforeItsRequestIsFound() {
+    func testEffectBeforeItsRequestIsFound() {
         var fixture = HistoryFixture()
         fixture.pulse()
         let header = fixture.makeHeader(1)
@@ -346,10 +361,10 @@ struct LogReplayTests {
         fixture.wait(1)
         let number = fixture.begin(1, .acquire(acquire, isManaged: false), header.request)
         fixture.history.recordCompletion(of: number, outcome.map { .done(.outcome($0)) } ?? .unknown, at: fixture.now)
-        #expect(Set(violated(fixture.history, fixture)) == [20, 17])
+        XCTAssertEqual(Set(violated(fixture.history, fixture)), [20, 17])
     }
 
-    @Test func notificationWithoutRenewalIsFound() {
+    func testNotificationWithoutRenewalIsFound() {
         var fixture = held()
         fixture.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
         func violatedProperties(_ change: LeaseNotification.Event) -> [Int] {
@@ -358,23 +373,23 @@ struct LogReplayTests {
                 LeaseNotification(client: 1, receivedAt: fixture.now, name: "a", token: FencingToken(2), event: change))
             return violated(history, fixture)
         }
-        #expect(violatedProperties(.held(until: fixture.now + 5)) == [])
-        #expect(violatedProperties(.ended(.expired)) == [15])
-        #expect(violatedProperties(.unknown) == [15])
+        XCTAssertEqual(violatedProperties(.held(until: fixture.now + 5)), [])
+        XCTAssertEqual(violatedProperties(.ended(.expired)), [15])
+        XCTAssertEqual(violatedProperties(.unknown), [15])
     }
 
-    @Test func differentNodeStateIsFound() {
+    func testDifferentNodeStateIsFound() {
         var fixture = held()
         fixture.acquire(2, "b")
         var page = fixture.machine.list(prefix: "", limit: 1_000)
         page.leases[1].holders[0].ttl = .seconds(9)
         let result = LogReplayChecker.check(
             fixture.history, fixture.log, nodeLeases: [LogReplayChecker.NodeLeases(label: "node 3", page: page)])
-        #expect(result.violations.map(\.property) == [17])
-        #expect(result.violations.first?.process == "node 3")
+        XCTAssertEqual(result.violations.map(\.property), [17])
+        XCTAssertEqual(result.violations.first?.process, "node 3")
     }
 
-    @Test func missingEntryIsReported() {
+    func testMissingEntryIsReported() {
         var fixture = held()
         var holed = CommittedLog()
         for entry in fixture.log.entries.compactMap(\.self) where entry.header.index != LogIndex(2) {
@@ -388,6 +403,7 @@ struct LogReplayTests {
             index: LogIndex(3), term: Term(1), logTime: fixture.logTime, wallTime: .zero, kind: .empty, payloadCount: 0)
         unsafe holed.record(header, payload: [UInt8]().span.bytes, at: fixture.now)
         let result = LogReplayChecker.check(fixture.history, holed)
-        #expect(result.firstMissingEntry == LogIndex(2) && result.violations == [])
+        XCTAssertEqual(result.firstMissingEntry, LogIndex(2))
+        XCTAssertEqual(result.violations, [])
     }
 }

@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseholdBase
 import Simulator
-import Testing
+import TestSupport
+import XCTest
 
 /// Histories that could have happened.
-struct PossibleHistoryTests {
+final class PossibleHistoryTests: XCTestCase {
     static let stories: [HistoryScenario] = [
         HistoryScenario("nothing") { _ in },
         HistoryScenario("successive tenures") {
@@ -233,14 +234,16 @@ struct PossibleHistoryTests {
         },
     ]
 
-    @Test(arguments: stories) func possibleHistoryPasses(story: HistoryScenario) {
-        let result = LinearizabilityChecker().check(story.history)
-        #expect(result.violations == [])
-        #expect(result.undecidedNames == [])
+    func testPossibleHistoryPasses() {
+        forEachCase(Self.stories) { story in
+            let result = LinearizabilityChecker().check(story.history)
+            XCTAssertEqual(result.violations, [])
+            XCTAssertEqual(result.undecidedNames, [])
+        }
     }
 
     /// A history of 10,000 calls takes few more steps than it has calls.
-    @Test func longHistoryTakesFewSteps() {
+    func testLongHistoryTakesFewSteps() {
         let story = HistoryScenario("long") { story in
             var now: UInt64 = 0
             for turn in 1...1_500 as ClosedRange<UInt64> {
@@ -255,7 +258,9 @@ struct PossibleHistoryTests {
             }
         }
         let result = LinearizabilityChecker().check(story.history)
-        #expect(result.violations == [] && result.undecidedNames == [])
-        #expect(result.checkedCalls == 7_500 && result.steps < 30_000)
+        XCTAssertEqual(result.violations, [])
+        XCTAssertEqual(result.undecidedNames, [])
+        XCTAssertEqual(result.checkedCalls, 7_500)
+        XCTAssertLessThan(result.steps, 30_000)
     }
 }

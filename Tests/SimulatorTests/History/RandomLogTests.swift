@@ -1,10 +1,10 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
 /// Applies random logs to two state machines with different hash seeds and to the reference model.
-struct RandomLogTests {
+final class RandomLogTests: XCTestCase {
     /// Few seeds in an unoptimised build, which is ten times slower.
     #if DEBUG
     private static let seeds: UInt64 = 100
@@ -12,7 +12,7 @@ struct RandomLogTests {
     private static let seeds: UInt64 = 3_000
     #endif
 
-    @Test func stateMachineMatchesModel() {
+    func testStateMachineMatchesModel() {
         var coverage = LogCoverage()
         for seed in 0..<Self.seeds {
             var run = ModelRun(seed: seed)
@@ -20,13 +20,13 @@ struct RandomLogTests {
             run.finish()
             coverage.add(run.coverage)
             guard run.differences.isEmpty else {
-                Issue.record("seed \(seed): \(run.differences.joined(separator: "; "))")
+                XCTFail("seed \(seed): \(run.differences.joined(separator: "; "))")
                 return
             }
         }
         // Few logs do not reach every case.
         guard Self.seeds >= 3_000 else { return }
-        #expect(coverage.missing == [], "random logs must reach every case")
+        XCTAssertEqual(coverage.missing, [], "random logs must reach every case")
     }
 }
 

@@ -123,7 +123,8 @@ final class BudgetTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
-    func testPercentagesAreRoundedToTheSafeSide() {
+    func testPercentagesAreRoundedToTheSafeSide() throws {
+        try skipUnlessLongTestsRun()
         let cases: [(limit: BudgetRule.Limit, members: UInt64, drains: Int)] = [
             (.maxUnavailable(.percentage(30)), 7, 2), (.maxUnavailable(.percentage(25)), 3, 0),
             (.maxUnavailable(.percentage(25)), 4, 1), (.maxUnavailable(.percentage(100)), 3, 3),
@@ -273,7 +274,8 @@ final class BudgetTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
-    func testNumberOfBudgetsPerServiceIsLimited() {
+    func testNumberOfBudgetsPerServiceIsLimited() throws {
+        try skipUnlessLongTestsRun()
         var log = service(2)
         for client in 1...UInt64(Limits.budgetsPerService) {
             let command = Command(

@@ -79,11 +79,7 @@ final class MachineCodecTests: XCTestCase {
 
 /// Arbitrary bytes never trap, and never violate an invariant.
 final class MutatedBytesTests: XCTestCase {
-    #if DEBUG
-    private static let frames = 8_000
-    #else
-    private static let frames = 1_000_000
-    #endif
+    private static let frames = searchSize(debug: 1_000, optimized: 1_000_000)
 
     static func mutated(_ original: [UInt8], _ random: inout RandomSource) -> [UInt8] {
         var bytes = original

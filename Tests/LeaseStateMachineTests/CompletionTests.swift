@@ -234,6 +234,7 @@ final class QuarantineTests: XCTestCase {
     /// the suggested time. It then grants no lease that a client of the old cluster still relies on, if no client
     /// requested a longer one after the backup.
     func testSuggestedQuarantinePreservesExclusion() throws {
+        try skipUnlessLongTestsRun()
         var refusals = 0
         for seed in 1...15 as ClosedRange<UInt64> {
             var random = RandomSource(seed: seed)

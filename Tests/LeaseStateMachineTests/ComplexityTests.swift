@@ -2,6 +2,7 @@ import Foundation
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
+import TestSupport
 import XCTest
 
 /// The cost of a single entry must not grow with the size of the state. Each test compares a large state with a small
@@ -16,7 +17,8 @@ final class ComplexityTests: XCTestCase {
         return Double(end.tv_sec - start.tv_sec) + Double(end.tv_nsec - start.tv_nsec) / 1_000_000_000
     }
 
-    func testMassExpirationDoesNotScanEarlierLockDelays() {
+    func testMassExpirationDoesNotScanEarlierLockDelays() throws {
+        try skipUnlessLongTestsRun()
         var log = TestLog()
         let count: UInt64 = 4_000
         for member in 1...2 * count {
@@ -37,7 +39,8 @@ final class ComplexityTests: XCTestCase {
     }
 
     /// A service of the maximum size fails completely. Each returning member replaces a missing one.
-    func testReturningMemberDoesNotScanAllMissingOnes() {
+    func testReturningMemberDoesNotScanAllMissingOnes() throws {
+        try skipUnlessLongTestsRun()
         func newcomers(_ count: UInt64) -> Double {
             var log = TestLog()
             let limit = SettingChange(.claimsPerLease, count)
@@ -57,7 +60,8 @@ final class ComplexityTests: XCTestCase {
         XCTAssertLessThan(many, 5 * few, "\(many) s, but \(few) s in a small service")
     }
 
-    func testCancelDoesNotScanAllClaimsOfItsLease() {
+    func testCancelDoesNotScanAllClaimsOfItsLease() throws {
+        try skipUnlessLongTestsRun()
         var log = TestLog()
         for member in 1...8_000 as ClosedRange<UInt64> { log.join("many", member, ttl: .seconds(60)) }
         log.join("few", 9_000, ttl: .seconds(60))

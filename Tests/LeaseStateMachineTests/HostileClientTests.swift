@@ -1,6 +1,7 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
+import TestSupport
 import XCTest
 
 /// One client can neither use up what all clients share, nor make one entry do unlimited work.
@@ -24,7 +25,8 @@ final class HostileClientTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
-    func testGrantsUnderBudgetsRecordALimitedNumberOfExpirations() {
+    func testGrantsUnderBudgetsRecordALimitedNumberOfExpirations() throws {
+        try skipUnlessLongTestsRun()
         var log = log()
         log.checksInvariants = false
         for service in ["a", "b"] {

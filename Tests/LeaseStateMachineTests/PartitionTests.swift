@@ -248,7 +248,8 @@ final class PartitionGroupTests: XCTestCase {
         XCTAssertEqual(log.assigned(3), [2])
     }
 
-    func testCrashLoopCostsOneShareAndDelaysAHealthyNewcomerByOneTTL() {
+    func testCrashLoopCostsOneShareAndDelaysAHealthyNewcomerByOneTTL() throws {
+        try skipUnlessLongTestsRun()
         forEachCase([1, 2, 4, 7, 12]) { period in
             var log = TestLog()
             var healthy: [UInt64: UInt64] = [:]

@@ -95,7 +95,8 @@ final class QueueTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
-    func testHoldersOfAnUnlimitedLeaseAreReadInPages() {
+    func testHoldersOfAnUnlimitedLeaseAreReadInPages() throws {
+        try skipUnlessLongTestsRun()
         var log = TestLog()
         for member in 1...2_500 as ClosedRange<UInt64> {
             let command = Command(
@@ -122,7 +123,8 @@ final class QueueTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
-    func testPagesWithLongValuesHaveFewerHolders() {
+    func testPagesWithLongValuesHaveFewerHolders() throws {
+        try skipUnlessLongTestsRun()
         var log = TestLog()
         let value = [UInt8](repeating: 7, count: 4_096)
         for member in 1...200 as ClosedRange<UInt64> {
@@ -218,7 +220,8 @@ final class QueueTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
-    func testQueuePositionIsCountedUpToItsMaximum() {
+    func testQueuePositionIsCountedUpToItsMaximum() throws {
+        try skipUnlessLongTestsRun()
         var log = TestLog()
         for client in 1...1_200 as ClosedRange<UInt64> {
             let command = Command(
@@ -233,7 +236,8 @@ final class QueueTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
-    func testQueuePositionsPerEntryAreLimited() {
+    func testQueuePositionsPerEntryAreLimited() throws {
+        try skipUnlessLongTestsRun()
         var log = TestLog()
         for client in 1...1_000 as ClosedRange<UInt64> {
             let command = Command(

@@ -1,15 +1,12 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
+import TestSupport
 import XCTest
 
 /// Loading arbitrary bytes throws an error or returns a valid state machine.
 final class SnapshotMutationTests: XCTestCase {
-    #if DEBUG
-    private static let rounds = 400
-    #else
-    private static let rounds = 300_000
-    #endif
+    private static let rounds = searchSize(debug: 100, optimized: 300_000)
 
     func testLoadingMutatedSnapshotsNeverTraps() {
         var random = RandomSource(seed: 26)

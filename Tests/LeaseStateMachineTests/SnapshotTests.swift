@@ -105,7 +105,8 @@ final class SnapshotTests: XCTestCase {
         } catch { return error }
     }
 
-    func testInvalidRecordsAreRefused() {
+    func testInvalidRecordsAreRefused() throws {
+        try skipUnlessLongTestsRun()
         XCTAssertNil(error(changing: 3) { _ in })
         func reason(_ kind: UInt8, at position: Int = 0, _ change: (inout [UInt8]) -> Void) -> String? {
             guard case .corrupt(_, _, let reason) = error(changing: kind, at: position, change) else { return nil }
@@ -153,7 +154,8 @@ final class SnapshotTests: XCTestCase {
         }
     }
 
-    func testUnknownRecordsAndSectionsAreSkippedOrRefused() {
+    func testUnknownRecordsAndSectionsAreSkippedOrRefused() throws {
+        try skipUnlessLongTestsRun()
         for kind in 1...10 as ClosedRange<UInt8> {
             let more = error(changing: kind) { record in
                 record += [9, 9]
@@ -251,6 +253,7 @@ final class SnapshotTests: XCTestCase {
 
     /// Leases and instances that are newer than the snapshot have to be skipped, and there may be many.
     func testSkippingNewerLeasesIsSpreadOverTurns() throws {
+        try skipUnlessLongTestsRun()
         var log = TestLog()
         log.acquire("z/1", 1)
         log.acquire("z/2", 2)

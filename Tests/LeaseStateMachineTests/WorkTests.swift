@@ -76,7 +76,8 @@ final class WorkTests: XCTestCase {
         XCTAssertEqual(log.machine.workOfLastEntry, Work.entry + estimate - 120)
     }
 
-    func testRefusedTransferDoesNotVisitTheLockDelaysOfItsService() {
+    func testRefusedTransferDoesNotVisitTheLockDelaysOfItsService() throws {
+        try skipUnlessLongTestsRun()
         var bench = Bench()
         for _ in 0..<2_000 { bench.acquire("service", ttl: 1, capacity: 100_000, lockDelay: 3_600) }
         let member = bench.acquire("service", capacity: 100_000)
@@ -90,7 +91,8 @@ final class WorkTests: XCTestCase {
         XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    func testChangesOfAServiceAreChargedForItsBudgets() {
+    func testChangesOfAServiceAreChargedForItsBudgets() throws {
+        try skipUnlessLongTestsRun()
         var bench = Bench()
         for number in 0..<300 { bench.acquire("drain/\(number)", budget: never) }
         let member = bench.acquire("service", capacity: Limits.unlimited)
@@ -98,7 +100,8 @@ final class WorkTests: XCTestCase {
     }
 
     /// Each holder that fails belongs at the other end of the lock-delays than the one before it.
-    func testLockDelaysBeginInConstantTimeInAnyOrder() {
+    func testLockDelaysBeginInConstantTimeInAnyOrder() throws {
+        try skipUnlessLongTestsRun()
         var bench = Bench()
         let count: Int64 = 1_000
         for number in 0..<count {
@@ -113,7 +116,8 @@ final class WorkTests: XCTestCase {
         XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    func testGrantsDoNotVisitTheHoldersThatTransfersHaveLetPass() {
+    func testGrantsDoNotVisitTheHoldersThatTransfersHaveLetPass() throws {
+        try skipUnlessLongTestsRun()
         var bench = Bench()
         let holders = (0..<400).map { _ in bench.acquire("pool", capacity: 400) }
         let waiters = (0..<600).map { _ in bench.acquire("pool", capacity: 400) }
@@ -126,7 +130,8 @@ final class WorkTests: XCTestCase {
         XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    func testGrantsDoNotVisitHoldersWithOtherCapacities() {
+    func testGrantsDoNotVisitHoldersWithOtherCapacities() throws {
+        try skipUnlessLongTestsRun()
         var bench = Bench()
         let holders = (0..<1_000).map { bench.acquire("pool", capacity: 1_000 + $0) }
         let waiters = (0..<1_000).map { bench.acquire("pool", capacity: 2_000 + $0) }
@@ -142,7 +147,8 @@ final class WorkTests: XCTestCase {
         XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    func testCompletionIsChargedForTheWaitersThatItEnds() {
+    func testCompletionIsChargedForTheWaitersThatItEnds() throws {
+        try skipUnlessLongTestsRun()
         var bench = Bench()
         let claims = (0..<500).map { _ in bench.acquire("job", job: JobRequest("1")) }
         XCTAssertGreaterThan(
@@ -230,7 +236,8 @@ final class WorkTests: XCTestCase {
         assertEqual(bench.log.machine.estimatedDueWork(at: time, limit: 10 * cost), (10 * cost, 500 * cost), by: ==)
     }
 
-    func testWorkAtTheDefaultLimitsStaysWithinTheStatedBound() {
+    func testWorkAtTheDefaultLimitsStaysWithinTheStatedBound() throws {
+        try skipUnlessLongTestsRun()
         var bench = Bench()
         let count = Int(Settings.initial.claimsPerLease)
         let members = (0..<count).map { number in

@@ -33,6 +33,7 @@ final class BurstTests: XCTestCase {
     }
 
     func testFirstRetryAfterALeaderChangeIsFree() throws {
+        try skipUnlessLongTestsRun()
         var harness = ClientHarness()
         try ask(500, valueBytes: 0, &harness)
         let connection = harness.lead()

@@ -355,11 +355,7 @@ private struct World {
 }
 
 final class ChaosTests: XCTestCase {
-    #if DEBUG
-    static let seeds = UInt64(1)...1
-    #else
-    static let seeds = UInt64(1)...30
-    #endif
+    static let seeds = searchSize(debug: UInt64(1)...1, optimized: UInt64(1)...30)
 
     func testFaultsNeverCompleteARequestTwiceOrGrantALeaseTwice() {
         forEachCase(Self.seeds) { seed in

@@ -123,7 +123,8 @@ final class ClusterChangeTests: XCTestCase {
         XCTAssertNotNil(world.harness.takeRequests().last?.command)
     }
 
-    func testClusterChangeNeedsAgreementOfAllReachableNodes() {
+    func testClusterChangeNeedsAgreementOfAllReachableNodes() throws {
+        try skipUnlessLongTestsRun()
         let cases: [[Node]] = [
             [Node.names(Self.other), .names(ClientHarness.cluster), .down],
             [.names(Self.other), .names(Self.third), .down],

@@ -6,9 +6,10 @@ import XCTest
 
 /// What a client names as the cause of failed renewals.
 final class EndpointFailureTests: XCTestCase {
-    private var harness = ClientHarness { ($0.connectsEagerly, $0.beginsAtFirstEndpoint) = (true, true) }
+    private var harness: ClientHarness!
 
     override func setUpWithError() throws {
+        harness = ClientHarness { ($0.connectsEagerly, $0.beginsAtFirstEndpoint) = (true, true) }
         _ = harness.lead()
         _ = try harness.holding()
     }

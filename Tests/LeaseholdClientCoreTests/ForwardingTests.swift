@@ -107,6 +107,7 @@ final class ForwardingTests: XCTestCase {
     }
 
     func testDirectPathIsRetriedWithIncreasingPauses() throws {
+        try skipUnlessLongTestsRun()
         var (harness, _) = try follower()
         let early = refuseDials(&harness, for: .seconds(10))
         _ = refuseDials(&harness, for: .seconds(60))

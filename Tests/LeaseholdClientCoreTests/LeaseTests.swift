@@ -153,6 +153,7 @@ final class LeaseTests: XCTestCase {
     }
 
     func testRenewalsAreSplitIntoSeveralRequests() throws {
+        try skipUnlessLongTestsRun()
         var (harness, _, _) = try holding()
         for claim in UInt64(11)...1_110 { _ = try harness.holding(claim, "jobs/\(claim)") }
         harness.requests.removeAll()

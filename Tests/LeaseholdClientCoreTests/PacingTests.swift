@@ -74,11 +74,7 @@ final class PacingTests: XCTestCase {
 }
 
 final class HostileServerTests: XCTestCase {
-    #if DEBUG
-    static let rounds = 1_000
-    #else
-    static let rounds = 100_000
-    #endif
+    static let rounds = searchSize(debug: 1_000, optimized: 100_000)
 
     /// Whatever a server sends, the client does not trap, and completes each request once.
     func testDamagedFramesNeverTrap() throws {

@@ -395,6 +395,7 @@ final class QueueTests: XCTestCase {
 
     /// Ten thousand queued claims use ten renewals, and no request numbers.
     func testThousandsOfQueuedClaimsNeedFewRequests() throws {
+        try skipUnlessLongTestsRun()
         var harness = client()
         let count = 10_000
         var requests: [RequestHandle] = []

@@ -86,7 +86,8 @@ final class RefusedSettingsTests: XCTestCase {
         XCTAssertEqual(harness.takeRequests().count, 1)
     }
 
-    func testEndpointsAreWrongOnlyBeforeTheFirstContact() {
+    func testEndpointsAreWrongOnlyBeforeTheFirstContact() throws {
+        try skipUnlessLongTestsRun()
         let cases: [(refusal: EndpointFailure.Cause, areDefault: Bool, wasReached: Bool, fails: Bool)] = [
             (EndpointFailure.Cause.notListening, true, false, true), (.notListening, false, false, false),
             (.notListening, true, true, false), (.wrongPort, false, false, true), (.wrongPort, false, true, false),

@@ -53,7 +53,8 @@ final class CompletionTests: XCTestCase {
         XCTAssertEqual(try Self.offers(["leasehold", "run", "x", "--", "ls", "--a"]), [])
     }
 
-    func testAllScriptsContainAllCommandsAndFlags() {
+    func testAllScriptsContainAllCommandsAndFlags() throws {
+        try skipUnlessLongTestsRun()
         for shell in CompletionScript.Shell.allCases {
             let text = Self.script.text(for: shell)
             for command in Subcommand.all {

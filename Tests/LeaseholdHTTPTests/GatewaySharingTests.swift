@@ -146,6 +146,7 @@ final class GatewaySharingTests: XCTestCase {
     }
 
     func testUnreadOutputIsTakenFromTheLargestUser() throws {
+        try skipUnlessLongTestsRun()
         let gateway = GatewayHarness()
         gateway.silentReaders = ["client/tenant", "client/victim"].compactMap { Identity($0) }
         // A larger response, such as the live page, is refused at the limit, so no connection would have to be closed.

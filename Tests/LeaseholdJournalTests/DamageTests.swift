@@ -39,7 +39,8 @@ final class DamageTests: XCTestCase {
         return found
     }
 
-    func testFlippedBitsNeverLoseAcknowledgedDataSilently() {
+    func testFlippedBitsNeverLoseAcknowledgedDataSilently() throws {
+        try skipUnlessLongTestsRun()
         forEachCase([false, true]) { hasSyncMarker in
             let harness = try Self.journal(hasSyncMarker: hasSyncMarker)
             let last = harness.journal.segments[harness.journal.segments.count - 1]

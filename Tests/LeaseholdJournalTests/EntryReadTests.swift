@@ -50,6 +50,7 @@ final class EntryReadTests: XCTestCase {
     }
 
     func testCurrentVersionOfEveryEntryIsRead() throws {
+        try skipUnlessLongTestsRun()
         for seed in 1...8 as ClosedRange<UInt64> {
             var harness = try JournalHarness(segmentBytes: 2048)
             var random = RandomSource(seed: seed)
@@ -200,7 +201,7 @@ final class EntryReadTests: XCTestCase {
     }
 
     func testVeryShortReadsFinish() {
-        forEachCase([1, 7, 97, 2_000]) { bytes in
+        forEachCase(searchSize(debug: [97, 2_000], optimized: [1, 7, 97, 2_000])) { bytes in
             var harness = try JournalHarness()
             for _ in 0..<3 {
                 harness.append(4, bytes: 200)

@@ -2,15 +2,12 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
+import TestSupport
 import XCTest
 
 /// Mutated input never causes a trap. Release builds test a million mutations.
 final class MutationTests: XCTestCase {
-    #if DEBUG
-    static let rounds = 5_000
-    #else
-    static let rounds = 1_000_000
-    #endif
+    static let rounds = searchSize(debug: 1_000, optimized: 1_000_000)
 
     /// Changes a few bytes or the length. Half of the time, corrects the checksum of the header.
     static func mutate(_ bytes: inout [UInt8], _ random: inout RandomSource) {

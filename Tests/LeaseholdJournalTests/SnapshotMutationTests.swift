@@ -2,15 +2,12 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
+import TestSupport
 import XCTest
 
 /// Damaged snapshots never cause a trap, whether they are read, received, or found by recovery.
 final class SnapshotMutationTests: XCTestCase {
-    #if DEBUG
-    private static let rounds = 5_000
-    #else
-    private static let rounds = 300_000
-    #endif
+    private static let rounds = searchSize(debug: 1_000, optimized: 300_000)
 
     func testMutatedSnapshotFilesDoNotTrap() {
         let (bytes, id) = JournalHarness.file(LogIndex(9), Term(2), count: 70_000)

@@ -7,11 +7,7 @@ import XCTest
 
 /// Random operations on local and received snapshots, with power failures at any point.
 final class SnapshotRandomTests: XCTestCase {
-    #if DEBUG
-    private static let seeds: UInt64 = 30
-    #else
-    private static let seeds: UInt64 = 1_500
-    #endif
+    private static let seeds: UInt64 = searchSize(debug: 3, optimized: 1_500)
 
     func testAcknowledgedStateSurvivesRandomOperations() throws {
         var (taken, installed, starts) = (0, 0, 0)
@@ -37,9 +33,9 @@ final class SnapshotRandomTests: XCTestCase {
                 if harness.journal.snapshot != nil { taken += 1 }
             }
         }
-        XCTAssertGreaterThan(taken, 20, "\(taken) \(installed) \(starts)")
-        XCTAssertGreaterThan(installed, 20, "\(taken) \(installed) \(starts)")
-        XCTAssertGreaterThan(starts, 100, "\(taken) \(installed) \(starts)")
+        XCTAssertGreaterThan(taken, Int(Self.seeds) * 2 / 3)
+        XCTAssertGreaterThan(installed, Int(Self.seeds) * 2 / 3)
+        XCTAssertGreaterThan(starts, Int(Self.seeds) * 10 / 3)
     }
 
     /// Truncates entries that no snapshot covers, in a new term.

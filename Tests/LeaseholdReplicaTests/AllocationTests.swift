@@ -2,11 +2,13 @@ import CAllocationCounter
 import LeaseModel
 import LeaseholdBase
 import LeaseholdReplica
+import TestSupport
 import XCTest
 
 final class AllocationTests: XCTestCase {
     /// The hot path: 64 clients renew, and their renewals become one entry.
     func testRenewalsDoNotAllocate() throws {
+        try skipUnlessLongTestsRun()
         var node = try SingleNode()
         var frames: [UInt8] = []
         for sequence in 1...64 as ClosedRange<UInt64> {

@@ -77,6 +77,7 @@ final class CommandTests: XCTestCase {
     }
 
     func testLongIdleClusterAcceptsTheFirstCommand() throws {
+        try skipUnlessLongTestsRun()
         var node = try SingleNode()
         // Longer than requests are remembered, in steps that the log clock counts in full.
         for _ in 0..<8_000 {
@@ -202,6 +203,7 @@ final class CommandTests: XCTestCase {
     }
 
     func testLowDiskRefusesOnlyAcquires() throws {
+        try skipUnlessLongTestsRun()
         var node = try SingleNode(journalBytesMax: 1 << 20)
         guard case .acquired(let claim, _)? = try node.acquire("jobs/kept", ttl: .seconds(60), sequence: 1)?.outcome().0
         else {

@@ -289,6 +289,7 @@ final class FloodTests: XCTestCase {
     }
 
     func testCommandsAreChargedForAMassExpiration() throws {
+        try skipUnlessLongTestsRun()
         var scene = try Scene()
         let count = ReplicaLimits.maxUnchargedDueWork / Work.claimChange + 1
         for number in 0..<count { scene.acquire("t/\(number)", as: "client/tenant", ttl: 1) }

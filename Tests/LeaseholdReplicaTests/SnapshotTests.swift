@@ -6,6 +6,7 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
+import TestSupport
 import XCTest
 
 final class ReplicaSnapshotTests: XCTestCase {
@@ -33,6 +34,7 @@ final class ReplicaSnapshotTests: XCTestCase {
     }
 
     func testSnapshotsCompactTheLog() throws {
+        try skipUnlessLongTestsRun()
         let node = try nodeWithLeases(500)
         XCTAssertNil(node.stopReason)
         XCTAssertEqual(node.replica.violations(), [])

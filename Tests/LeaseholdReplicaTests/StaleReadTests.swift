@@ -48,6 +48,7 @@ final class StaleReadTests: XCTestCase {
     }
 
     func testCampaigningDoesNotCountAsLeaderContact() throws {
+        try skipUnlessLongTestsRun()
         let world = World(Plan(seed: 22))
         world.startAll()
         world.run(for: .seconds(10)) { world.nodes.contains { $0.replica?.isLeader == true } }
@@ -61,6 +62,7 @@ final class StaleReadTests: XCTestCase {
     }
 
     func testFollowerWithAStalledDiskReportsItsStaleness() throws {
+        try skipUnlessLongTestsRun()
         let world = World(Plan(seed: 23))
         world.startAll()
         world.run(for: .seconds(10)) { world.nodes.contains { $0.replica?.isLeader == true } }

@@ -1,5 +1,6 @@
 import LeaseholdBase
 import LeaseholdSystem
+import TestSupport
 import XCTest
 
 final class ByteQueueTests: XCTestCase {
@@ -16,7 +17,7 @@ final class ByteQueueTests: XCTestCase {
         var queue = ByteQueue(limit: 1 << 20)
         var random = RandomSource(seed: 7)
         var model: [UInt8] = []
-        for _ in 0..<2_000 {
+        for _ in 0..<searchSize(debug: 200, optimized: 2_000) {
             let added = (0..<random.integer(in: 0...3_000)).map { _ in UInt8(truncatingIfNeeded: random.next()) }
             if Self.append(added, to: &queue) { model += added }
             let taken = random.integer(in: 0...min(model.count, 4_000))

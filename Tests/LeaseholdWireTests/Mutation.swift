@@ -1,14 +1,11 @@
 import LeaseholdBase
 import LeaseholdWire
+import TestSupport
 import XCTest
 
-/// Feeds damaged input to decoders: 20,000 inputs each, and a million in a release build.
+/// Feeds damaged input to decoders.
 enum Mutation {
-    #if DEBUG
-    static let rounds = 20_000
-    #else
-    static let rounds = 1_000_000
-    #endif
+    static let rounds = searchSize(debug: 2_000, optimized: 1_000_000)
 
     /// How many damaged inputs a decoder accepted and refused.
     struct Tally {

@@ -5,14 +5,10 @@ import XCTest
 @testable import Raft
 
 final class ClusterTests: XCTestCase {
-    /// Few seeds in an unoptimised build, which is ten times slower.
-    #if DEBUG
-    private static let seeds = UInt64(1)...5
-    #else
-    private static let seeds = UInt64(1)...80
-    #endif
+    private static let seeds = searchSize(debug: UInt64(1)...1, optimized: UInt64(1)...80)
 
     func testHealthyClusterKeepsItsLeader() throws {
+        try skipUnlessLongTestsRun()
         for seed in 1...5 as ClosedRange<UInt64> {
             let cluster = try SimulatedCluster(3, seed: seed)
             XCTAssertTrue(cluster.run(atMost: 3_000) { cluster.leader != nil })

@@ -56,12 +56,7 @@ extension SimulatedCluster {
 }
 
 final class MembershipClusterTests: XCTestCase {
-    /// Few seeds in an unoptimised build, which is ten times slower.
-    #if DEBUG
-    private static let seeds = UInt64(1)...6
-    #else
-    private static let seeds = UInt64(1)...100
-    #endif
+    private static let seeds = searchSize(debug: UInt64(2)...2, optimized: UInt64(1)...100)
 
     func testMembershipChangesLoseNothingUnderFaults() throws {
         var changes = 0

@@ -1,15 +1,11 @@
 import LeaseholdBase
+import TestSupport
 import XCTest
 
 @testable import Raft
 
 final class SnapshotClusterTests: XCTestCase {
-    /// Few seeds in an unoptimised build, which is ten times slower.
-    #if DEBUG
-    private static let seeds = UInt64(1)...5
-    #else
-    private static let seeds = UInt64(1)...80
-    #endif
+    private static let seeds = searchSize(debug: UInt64(1)...1, optimized: UInt64(1)...80)
 
     /// Snapshots are created, sent, lost and installed, logs are compacted early or late, and members change, all under
     /// faults.

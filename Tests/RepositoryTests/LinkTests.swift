@@ -31,7 +31,7 @@ struct LinkTests {
             }
             let code = try Code(path: try #require(Self.resolve(parts[1], from: page)))
             let name = parts[0].filter { !"`()".contains($0) }
-            #expect(try !code.locations(matching: #"\b(func|struct|enum|var) \#(name)\b"#).isEmpty, "\(link)")
+            #expect(try !code.locations(matching: #"\b(func|struct|class|enum|var) \#(name)\b"#).isEmpty, "\(link)")
         }
     }
 

@@ -33,7 +33,8 @@ final class FleetCoverageTests: XCTestCase {
         return tally
     }
 
-    func testMissingCoverageMarkMakesFleetEmpty() {
+    func testMissingCoverageMarkMakesFleetEmpty() throws {
+        try skipUnlessLongTestsRun()
         var coverage = Coverage.allMarks
         coverage.journal = 0
         XCTAssertEqual(tally(of: 2_000, profiles: Profile.supported, .allMarks).outcome, .passed)

@@ -26,6 +26,7 @@ final class ClientStopTests: XCTestCase {
     }
 
     func testStoppedClientReleasesItsLeases() throws {
+        try skipUnlessOptimized()
         for seed in UInt64(1)...5 {
             let world = world(seed: seed)
             defer { world.discardEvents() }

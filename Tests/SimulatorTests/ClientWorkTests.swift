@@ -19,14 +19,16 @@ final class ClientWorkTests: XCTestCase {
         return .allStarted(plan)
     }
 
-    func testTrap52_stalledWorkLosesItsLease() {
+    func testTrap52_stalledWorkLosesItsLease() throws {
+        try skipUnlessOptimized()
         let world = world(seed: 19)
         defer { world.discardEvents() }
         XCTAssertTrue(world.run(for: .seconds(120)) { world.clients.contains { $0.counters.lostToStalledWork > 0 } })
         assertEmpty(world.violations)
     }
 
-    func testTrap60_expiredLeaseIsNotRenewedForRunningWork() {
+    func testTrap60_expiredLeaseIsNotRenewedForRunningWork() throws {
+        try skipUnlessOptimized()
         // Not every seed has a renewal that arrives too late, and each change of the timing selects other seeds.
         let isReached = (19...85 as ClosedRange<UInt64>).contains { seed in
             let world = world(seed: seed, stumbling: true)
@@ -37,7 +39,8 @@ final class ClientWorkTests: XCTestCase {
         XCTAssertTrue(isReached)
     }
 
-    func testRestartedClientMakesOtherChoices() {
+    func testRestartedClientMakesOtherChoices() throws {
+        try skipUnlessOptimized()
         func firstQuestions(crashAt: Nanoseconds) -> [String] {
             let world = world(seed: 7)
             defer { world.discardEvents() }

@@ -25,7 +25,8 @@ final class ClockDriftTests: XCTestCase {
 
     private func leader(_ world: World) -> Int? { world.nodes.first { $0.replica?.isLeader == true }?.processIndex }
 
-    func testLeaderWithWrongClockStepsDown() {
+    func testLeaderWithWrongClockStepsDown() throws {
+        try skipUnlessOptimized()
         forEachCase(zip([3, 5], [-40_000, 40_000] as [Int64])) { nodes, rate in
             let world = cluster(nodes, rates: [])
             guard let first = leader(world) else {
@@ -51,7 +52,8 @@ final class ClockDriftTests: XCTestCase {
         }
     }
 
-    func testClocksWithinBoundsAreAccepted() {
+    func testClocksWithinBoundsAreAccepted() throws {
+        try skipUnlessOptimized()
         let world = cluster(3, rates: [9_900, -9_900, 0])
         world.run(for: .seconds(50))
         XCTAssertEqual(world.violations, [])
@@ -59,7 +61,8 @@ final class ClockDriftTests: XCTestCase {
         assertNone(world.logLines) { $0.contains("clock_wrong") }
     }
 
-    func testTwoNodesCannotIdentifyTheWrongClock() {
+    func testTwoNodesCannotIdentifyTheWrongClock() throws {
+        try skipUnlessOptimized()
         let world = cluster(2, rates: [100_000])
         world.run(for: .seconds(60))
         XCTAssertEqual(world.violations, [])
@@ -69,7 +72,8 @@ final class ClockDriftTests: XCTestCase {
     }
 
     /// The leader learns that its clock is wrong, but there is no other node that can lead.
-    func testWrongClockIsBetterThanNoLeader() {
+    func testWrongClockIsBetterThanNoLeader() throws {
+        try skipUnlessOptimized()
         let world = cluster(3, rates: [])
         world.nodes[0].clock.setRate(200_000, from: world.now)
         world.markClockWrong(of: 0)
@@ -87,7 +91,8 @@ final class ClockDriftTests: XCTestCase {
     }
 
     /// A stopped process keeps its clock. A suspended machine may not.
-    func testPausesAreNotMistakenForWrongClocks() {
+    func testPausesAreNotMistakenForWrongClocks() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 8)
         plan.clocks.ratePartsPerMillion = 9_000
         for turn in 0..<6 {

@@ -49,6 +49,7 @@ final class ClusterLifecycleTests: XCTestCase {
 
     /// One of three nodes is lost permanently. All leases stay held for many TTLs.
     func testTrap58_losingOneOfThreeServersLosesNoLease() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 5)
         (plan.work.ttlAtLeast, plan.work.ttlAtMost) = (3_000, 4_000)
         plan.work.names = 8

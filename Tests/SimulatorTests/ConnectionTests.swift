@@ -57,7 +57,8 @@ final class ConnectionTests: XCTestCase {
     }
 
     /// A machine without power does not answer. A running machine without a listener refuses the connection.
-    func testRunningMachineRefusesConnectionsWithoutListener() {
+    func testRunningMachineRefusesConnectionsWithoutListener() throws {
+        try skipUnlessOptimized()
         forEachCase([true, false]) { losesPower in
             let (world, _, follower) = world(24)
             world.crash(follower, losingPower: losesPower)
@@ -71,7 +72,8 @@ final class ConnectionTests: XCTestCase {
         }
     }
 
-    func testSuspendedMachineReceivesPacketsLater() {
+    func testSuspendedMachineReceivesPacketsLater() throws {
+        try skipUnlessOptimized()
         forEachCase([FaultKind.suspension, .pause]) { (kind: FaultKind) in
             let (world, leader, follower) = world(25) { plan in
                 plan.faults = [
@@ -90,6 +92,7 @@ final class ConnectionTests: XCTestCase {
 
     /// Packets for a suspended machine are sent again, and arrive after packets that were in transit.
     func testSuspensionPreservesStreamOrder() throws {
+        try skipUnlessOptimized()
         let (world, _, _) = world(28) { $0.watching = WatchPlan() }
         let client = world.addClient()
         world.run(for: .seconds(2))
@@ -111,7 +114,8 @@ final class ConnectionTests: XCTestCase {
     }
 
     /// Faults with an odd number delay packets, those with an even number lose them.
-    func testSplitLosesOrDelaysPackets() {
+    func testSplitLosesOrDelaysPackets() throws {
+        try skipUnlessOptimized()
         forEachCase([1, 2]) { number in
             let (world, _, _) = world(26) { plan in
                 plan.faults = [

@@ -12,15 +12,9 @@ final class CrashStatesTests: XCTestCase {
         XCTAssertEqual(report.violations, [])
     }
 
-    #if DEBUG
-    private static let isOptimized = false
-    #else
-    private static let isOptimized = true
-    #endif
-
     /// The command `simulate crash-states` does the same for larger journals.
     func testSmallJournalSurvivesEveryCrash() throws {
-        try XCTSkipUnless(Self.isOptimized, "takes 20 seconds in an unoptimised build")
+        try skipUnlessOptimized()
         let report = CrashStates.run(.small)
         XCTAssertEqual(report.violations, [])
         XCTAssertEqual(report.limitedWritePoints, 0)
@@ -30,7 +24,8 @@ final class CrashStatesTests: XCTestCase {
         XCTAssertGreaterThan(report.distinct, 300, "\(report)")
     }
 
-    func testLyingDiskIsDetected() {
+    func testLyingDiskIsDetected() throws {
+        try skipUnlessOptimized()
         forEachCase([DiskCall.sync, .syncDirectory]) { (call: DiskCall) in
             var disk = SimulatedDisk()
             disk.script.ignoredCall = call

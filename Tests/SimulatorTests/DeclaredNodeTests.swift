@@ -22,7 +22,8 @@ final class DeclaredNodeTests: XCTestCase {
     private func isReady(_ world: World) -> Bool { world.nodes.allSatisfy { $0.isReady(at: world.now) } }
 
     /// At the end, every name resolves to an old address.
-    func testRollingRestartDoesNotWaitForDNS() {
+    func testRollingRestartDoesNotWaitForDNS() throws {
+        try skipUnlessOptimized()
         let world = running(dnsCache: 30_000)
         for node in world.nodes + world.nodes {
             world.run(for: .seconds(1))
@@ -43,7 +44,8 @@ final class DeclaredNodeTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
-    func testTwoLostDisksEndInWaiting() {
+    func testTwoLostDisksEndInWaiting() throws {
+        try skipUnlessOptimized()
         let world = running()
         for node in world.nodes.prefix(2) { world.loseDisk(of: node) }
         world.startAll()
@@ -62,7 +64,8 @@ final class DeclaredNodeTests: XCTestCase {
         return node.running?.replica.initialize(InitializeRequest(ticket: ticket), now: node.reading(at: world.now))
     }
 
-    func testOnlyInitFoundsASecondClusterAfterAllDisksAreLost() {
+    func testOnlyInitFoundsASecondClusterAfterAllDisksAreLost() throws {
+        try skipUnlessOptimized()
         let world = running()
         for node in world.nodes { world.loseDisk(of: node) }
         world.startAll()

@@ -18,6 +18,7 @@ final class FailoverTests: XCTestCase {
     }
 
     func testClientsKeepTheirLeasesThroughAFailover() throws {
+        try skipUnlessOptimized()
         let report = Run(Self.plan(percent: 50, clientWeight: 20)).run()
         XCTAssertEqual(report.verdict, .passed, "\(report.violations)")
         XCTAssertEqual(report.failovers.map(\.holders), [20, 20])
@@ -28,7 +29,8 @@ final class FailoverTests: XCTestCase {
     }
 
     /// Two of the three nodes are down for longer than the TTL.
-    func testLostLeasesAreReported() {
+    func testLostLeasesAreReported() throws {
+        try skipUnlessOptimized()
         var plan = Self.plan(percent: 50, clientWeight: 20)
         plan.killLeaders([.crash, .crash], every: 6_000, downtime: 14_000)
         XCTAssertEqual(Run(plan).run().violations.first?.property, 46)

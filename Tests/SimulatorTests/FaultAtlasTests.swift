@@ -72,7 +72,8 @@ final class FaultAtlasTests: XCTestCase {
         return (disk, found)
     }
 
-    func testDamagedNodeReportsItAndOthersKeepTheirData() {
+    func testDamagedNodeReportsItAndOthersKeepTheirData() throws {
+        try skipUnlessOptimized()
         forEachCase([DamageKind.rot, .lostWrite, .misdirectedWrite], [false, true]) {
             (kind: DamageKind, sealed: Bool) in
             let (whole, expected) = try makeJournal(batches: 60, sealed: sealed)

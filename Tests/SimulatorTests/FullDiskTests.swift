@@ -36,6 +36,7 @@ final class FullDiskTests: XCTestCase {
     private func granted(_ world: World) -> Int { world.clients.reduce(0) { $0 + $1.counters.granted } }
 
     func testFullDiskOfTheLeaderDoesNotBlockLeases() throws {
+        try skipUnlessOptimized()
         let world = working(1)
         let full = try leader(world)
         fill([full], world)
@@ -55,7 +56,8 @@ final class FullDiskTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
-    func testFullMajorityRefusesLeasesUntilThereIsSpace() {
+    func testFullMajorityRefusesLeasesUntilThereIsSpace() throws {
+        try skipUnlessOptimized()
         forEachCase([true, false]) { isLeaderFull in
             let world = working(4)
             let first = try leader(world)

@@ -5,7 +5,8 @@ import XCTest
 
 final class IdleClientTests: XCTestCase {
     /// An idle connection receives nothing, so the client's view of the log becomes old.
-    func testLongIdleClientGetsItsLease() {
+    func testLongIdleClientGetsItsLease() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 9)
         plan.nodes = 1
         let world = World(plan)

@@ -31,7 +31,8 @@ final class LastingFaultTests: XCTestCase {
         }
     }
 
-    func testHealthyMajorityServes() {
+    func testHealthyMajorityServes() throws {
+        try skipUnlessOptimized()
         let cases: [Enumeration.Case] = [
             Enumeration.Case(nodes: 3, faults: [.node(0, .hungDisk), .cut(0, 1)]),
             Enumeration.Case(nodes: 5, faults: [.node(4, .hungDisk), .cut(0, 1), .cut(0, 2)]),
@@ -47,7 +48,8 @@ final class LastingFaultTests: XCTestCase {
     }
 
     /// Long election timeouts stand in for a cluster that recovers too late.
-    func testLateRecoveryIsAViolation() {
+    func testLateRecoveryIsAViolation() throws {
+        try skipUnlessOptimized()
         var plan = Plan(Enumeration.Case(nodes: 3, faults: [.node(0, .hungDisk), .cut(0, 1)]), seed: 1)
         plan.process.electionTimeout = 2_600
         let report = Run(plan).run()

@@ -35,6 +35,7 @@ final class MembershipTests: XCTestCase {
 
     /// The automation would wait 30 s for the lost directory.
     func testOperatorReplacesALostDiskBeforeTheAutomation() throws {
+        try skipUnlessOptimized()
         let (world, client) = world(3, founders: 3)
         world.run(for: .seconds(1))
         let node = try XCTUnwrap(world.nodes.first { $0 !== world.leader })
@@ -50,6 +51,7 @@ final class MembershipTests: XCTestCase {
     }
 
     func testNewNodeReadsALogThatBeginsAtTheWallClockFromTheLeadersJournal() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 5)
         (plan.nodes, plan.core, plan.snapshots) = (4, [0, 1, 2, 3], nil)
         plan.declared = DeclaredPlan(list: [0, 1, 2], nodes: 4)
@@ -72,6 +74,7 @@ final class MembershipTests: XCTestCase {
     }
 
     func testReturningNodeInstallsASnapshot() throws {
+        try skipUnlessOptimized()
         let (world, _) = world(3, founders: 3)
         let away = try XCTUnwrap(world.nodes.first { $0 !== world.leader })
         world.crash(away, losingPower: false)
@@ -93,6 +96,7 @@ final class MembershipTests: XCTestCase {
     }
 
     func testNewNodeCanReplaceTheLeader() throws {
+        try skipUnlessOptimized()
         let (world, client) = world(4, founders: 3)
         let isReleased = { (world.leader?.replica?.raft.log.compactedPosition.index ?? .zero) > LogIndex(60) }
         XCTAssertTrue(world.run(for: .seconds(60), until: isReleased))

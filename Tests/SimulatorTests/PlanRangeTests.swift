@@ -65,12 +65,8 @@ final class PlanRangeTests: XCTestCase {
         return value
     }
 
-    /// One number in so many is changed. An unoptimised build is ten times slower.
-    #if DEBUG
-    private static let stride = 20
-    #else
-    private static let stride = 1
-    #endif
+    /// One number in so many is changed.
+    private static let stride = searchSize(debug: 60, optimized: 1)
 
     func testExtremeValuesDoNotTrap() {
         forEachCase(Profile.allCases) { profile in
@@ -117,7 +113,8 @@ final class PlanRangeTests: XCTestCase {
         }
     }
 
-    func testRepeatedClockJumpsDoNotOverflow() {
+    func testRepeatedClockJumpsDoNotOverflow() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 3)
         plan.faults = (1...200).map { number in
             let kind = number % 2 == 0 ? FaultKind.wallJump : .steadyJump
@@ -130,7 +127,7 @@ final class PlanRangeTests: XCTestCase {
     }
 
     func testRandomPlansAreValid() {
-        for seed in 0..<200 as Range<UInt64> {
+        for seed in 0..<searchSize(debug: 5 as UInt64, optimized: 200) {
             for profile in Profile.allCases {
                 XCTAssertNil(Plan(profile: profile, seed: seed).validationError)
             }

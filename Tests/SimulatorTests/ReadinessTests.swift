@@ -24,7 +24,8 @@ final class ReadinessTests: XCTestCase {
         return [leader] + world.nodes.indices.filter { $0 != leader }
     }
 
-    func testNodeThatIsCutOffInOneDirectionIsNotReady() {
+    func testNodeThatIsCutOffInOneDirectionIsNotReady() throws {
+        try skipUnlessOptimized()
         forEachCase([0, 1], [true, false]) { position, isOutbound in
             let nodes = try start()
             let (node, others) = ([nodes[position]], nodes.filter { $0 != nodes[position] })

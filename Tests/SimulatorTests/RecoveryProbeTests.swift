@@ -31,7 +31,8 @@ final class RecoveryProbeTests: XCTestCase {
         }
     }
 
-    func testProbeOutlastsAnOutage() {
+    func testProbeOutlastsAnOutage() throws {
+        try skipUnlessOptimized()
         let (world, client) = working(2)
         world.cut([client.processIndex], Array(world.nodes.indices))
         client.startProbe(RecoveryProbe.Step.allCases, world)
@@ -40,7 +41,8 @@ final class RecoveryProbeTests: XCTestCase {
         XCTAssertTrue(world.run(for: .seconds(30)) { client.probe?.remainingSteps == [] })
     }
 
-    func testClusterThatNeverAnswersFailsTheRecovery() {
+    func testClusterThatNeverAnswersFailsTheRecovery() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 4)
         (plan.nodes, plan.core) = (1, [0])
         (plan.process.heartbeat, plan.process.electionTimeout) = (1_000, 5_000)
@@ -53,7 +55,8 @@ final class RecoveryProbeTests: XCTestCase {
     }
 
     /// The cluster continues with an isolated node, and the node returns.
-    func testIsolatedNodeReturns() {
+    func testIsolatedNodeReturns() throws {
+        try skipUnlessOptimized()
         forEachCase(NodeIsolation.allCases) { way in
             let (world, client) = working(3)
             let lost = try XCTUnwrap(world.nodes.first { $0.running?.replica.isLeader == true })

@@ -18,7 +18,8 @@ final class ReplacedDirectoryTests: XCTestCase {
         return world
     }
 
-    func testNodeStopsWhenAnotherProcessReplacesItsSegment() {
+    func testNodeStopsWhenAnotherProcessReplacesItsSegment() throws {
+        try skipUnlessOptimized()
         forEachCase(1...2 as ClosedRange<UInt64>) { seed in
             let world = working(seed)
             let node = world.nodes[Int(seed) % 3]
@@ -35,7 +36,8 @@ final class ReplacedDirectoryTests: XCTestCase {
         }
     }
 
-    func testNodeStopsWhenItsDirectoryIsDeletedAndJoinsWithANewID() {
+    func testNodeStopsWhenItsDirectoryIsDeletedAndJoinsWithANewID() throws {
+        try skipUnlessOptimized()
         let deletion = Fault(number: 1, kind: .deletedDirectory, at: 3_001, lasts: 0, target: .processIndices([2]))
         let world = working(1, faults: [deletion])
         let node = world.nodes[2]

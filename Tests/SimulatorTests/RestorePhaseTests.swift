@@ -5,7 +5,8 @@ import XCTest
 @testable import Simulator
 
 final class RestorePhaseTests: XCTestCase {
-    func testCloneStaysOutsideAndARolledBackNodeReturns() {
+    func testCloneStaysOutsideAndARolledBackNodeReturns() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 1)
         (plan.nodes, plan.core) = (4, [0, 1, 2, 3])
         (plan.declared, plan.copiesDisks) = (DeclaredPlan(list: [0, 1, 2], nodes: 4), true)
@@ -18,6 +19,7 @@ final class RestorePhaseTests: XCTestCase {
     }
 
     func testNodesAndClientsFollowARestoredCluster() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 1)
         (plan.declared, plan.restores) = (DeclaredPlan(list: [0, 1, 2], nodes: 3), true)
         (plan.clients, plan.faultDuration, plan.process.heartbeat) = (1, 3_000, 200)

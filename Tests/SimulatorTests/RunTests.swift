@@ -12,7 +12,8 @@ final class RunTests: XCTestCase {
         return run.run(recorder: recorder)
     }
 
-    func testClientsShareLeasesWithoutFaults() {
+    func testClientsShareLeasesWithoutFaults() throws {
+        try skipUnlessOptimized()
         let report = Run(Plan(profile: .quiet, seed: 1, faultDuration: 10_000)).run()
         XCTAssertEqual(report.violations, [])
         XCTAssertEqual(report.livenessFailures, [])
@@ -63,6 +64,7 @@ final class RunTests: XCTestCase {
 
     /// Random choices are keyed, so a removed fault changes nothing before its start.
     func testRemovedFaultChangesNothingBeforeIt() throws {
+        try skipUnlessOptimized()
         let plan = Plan(profile: .swarm, seed: 9, faultDuration: 3_000)
         let last = try XCTUnwrap(plan.faults.last)
         var without = plan

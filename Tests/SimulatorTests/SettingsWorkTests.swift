@@ -24,7 +24,8 @@ final class SettingsWorkTests: XCTestCase {
         XCTAssertGreaterThan(retentions, 60)
     }
 
-    func testTrap24_requestsPastRetentionAreRefusedAndNeverRepeated() {
+    func testTrap24_requestsPastRetentionAreRefusedAndNeverRepeated() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 3)
         plan.faultDuration = 15_000
         plan.changes = [
@@ -50,7 +51,8 @@ final class SettingsWorkTests: XCTestCase {
         }
     }
 
-    func testStateLimitIsReachedAndRestored() {
+    func testStateLimitIsReachedAndRestored() throws {
+        try skipUnlessOptimized()
         // A limit below the present state is refused, so it falls in steps as far as the state allows.
         let changes: [SettingsChange] = (0..<24).map { step in
             let limit = SettingsChange.Setting(key: SettingKey.stateBytes.rawValue, value: UInt64(6_912 - 256 * step))
@@ -68,7 +70,8 @@ final class SettingsWorkTests: XCTestCase {
     }
 
     /// Regression: all requests of ten seconds had forbidden TTLs, and the simulator reported a stalled cluster.
-    func testProgressIgnoresForbiddenTTLs() {
+    func testProgressIgnoresForbiddenTTLs() throws {
+        try skipUnlessOptimized()
         var plan = Plan(profile: .quiet, seed: 1)
         plan.faultDuration = 30_000
         plan.faults = []

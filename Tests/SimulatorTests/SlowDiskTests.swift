@@ -49,7 +49,8 @@ final class SlowDiskTests: XCTestCase {
     }
 
     /// A slow leader transfers to the fast node, which then stays.
-    func testMajorityThatNeedsOneSlowDiskHasALeader() {
+    func testMajorityThatNeedsOneSlowDiskHasALeader() throws {
+        try skipUnlessOptimized()
         forEachCase([true, false]) { isLeaderKilled in
             let (world, follower) = world(33)
             let leader = try XCTUnwrap(world.nodes.first { $0.replica?.isLeader == true })
@@ -63,7 +64,8 @@ final class SlowDiskTests: XCTestCase {
         }
     }
 
-    func testFollowerWithAHungDiskIsNotReady() {
+    func testFollowerWithAHungDiskIsNotReady() throws {
+        try skipUnlessOptimized()
         let (world, follower) = world(32)
         follower.disk.faults.hungUntil = world.now + 5_000_000_000
         world.addClient()

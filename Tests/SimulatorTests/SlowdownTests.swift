@@ -16,7 +16,8 @@ final class SlowdownTests: XCTestCase {
         return world
     }
 
-    func testCheckFailsOnlyIfTheClusterStops() {
+    func testCheckFailsOnlyIfTheClusterStops() throws {
+        try skipUnlessOptimized()
         let cases: [(sync: Int, failed: [Int])] = [(600, [Int]()), (20_000, [51])]
         forEachCase(cases) { sync, failed in
             let world = world()
@@ -25,7 +26,8 @@ final class SlowdownTests: XCTestCase {
         }
     }
 
-    func testSlowTransferOfLeadershipHappensOnce() {
+    func testSlowTransferOfLeadershipHappensOnce() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 7)
         (plan.clients, plan.members) = (1, [MemberChange(at: 8_000, client: 0, kind: .transfer, node: -1)])
         let world = World(plan)
@@ -38,7 +40,8 @@ final class SlowdownTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
-    func testLostDiskIsRepairedWhileLeadersRestart() {
+    func testLostDiskIsRepairedWhileLeadersRestart() throws {
+        try skipUnlessOptimized()
         forEachCase([0, 600]) { sync in
             let world = world()
             XCTAssertTrue(

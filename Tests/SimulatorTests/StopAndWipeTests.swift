@@ -74,7 +74,8 @@ final class StopAndWipeTests: XCTestCase {
         XCTAssertEqual(world.clusterHealth.healthyNodes, 0b110)
     }
 
-    func testTrap36_wipedMajorityCannotBootstrapAgain() {
+    func testTrap36_wipedMajorityCannotBootstrapAgain() throws {
+        try skipUnlessOptimized()
         forEachCase(1...3 as ClosedRange<UInt64>) { seed in
             let world = World(Plan(seed: seed))
             world.startAll()

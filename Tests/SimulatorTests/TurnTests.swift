@@ -1,5 +1,6 @@
 import DiskSimulator
 import LeaseholdBase
+import TestSupport
 import XCTest
 
 @testable import Simulator
@@ -121,6 +122,7 @@ final class TurnTests: XCTestCase {
 
     /// A directory is lost after the bootstrap, before anything is committed. The other nodes continue.
     func testClusterBootstrapsAfterLosingADirectory() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 7)
         plan.core = [0, 1]
         let world = World(plan)

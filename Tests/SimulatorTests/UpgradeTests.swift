@@ -52,7 +52,8 @@ final class UpgradeTests: XCTestCase {
         assertAll(world.nodes) { $0.replica?.appliedIndex ?? .zero > .zero }
     }
 
-    func testNewClusterBeginsAtTheLevelOfItsOldestFounder() {
+    func testNewClusterBeginsAtTheLevelOfItsOldestFounder() throws {
+        try skipUnlessOptimized()
         let cases: [[UInt64]] = [[2], [2, 2, 2], [3, 2, 3], [2, 3, 3], [2, 2, 1]]
         forEachCase(cases) { levels in
             expectOnly(try XCTUnwrap(levels.min()), in: cluster(levels, runningFor: .zero))
@@ -60,7 +61,8 @@ final class UpgradeTests: XCTestCase {
     }
 
     /// A leader could not raise the level without this node.
-    func testFounderThatCrashesAfterTheBootstrapDoesNotHoldTheLevelBack() {
+    func testFounderThatCrashesAfterTheBootstrapDoesNotHoldTheLevelBack() throws {
+        try skipUnlessOptimized()
         let world = cluster([2, 2, 2], runningFor: .zero)
         let node = world.nodes[2]
         world.run(for: .seconds(5)) { node.replica?.isInitialized == true }
@@ -72,14 +74,16 @@ final class UpgradeTests: XCTestCase {
         expectOnly(2, in: world)
     }
 
-    func testFoundingLevelIsReplayedFromTheLog() {
+    func testFoundingLevelIsReplayedFromTheLog() throws {
+        try skipUnlessOptimized()
         let world = cluster([2, 2, 2], runningFor: .seconds(2))
         for node in world.nodes { world.crash(node, losingPower: true) }
         world.startAll()
         expectOnly(2, in: world)
     }
 
-    func testRollingUpgradeCanBeRolledBackUntilTheLevelIsRaised() {
+    func testRollingUpgradeCanBeRolledBackUntilTheLevelIsRaised() throws {
+        try skipUnlessOptimized()
         let world = cluster([1, 1, 1])
         for index in 0..<3 { restart(index, knowing: 2, world) }
         restart(1, knowing: 1, world)
@@ -95,7 +99,8 @@ final class UpgradeTests: XCTestCase {
     }
 
     /// The leader knows that the node supported the level, but it may return with another program.
-    func testMissingNodePreventsTheRaise() {
+    func testMissingNodePreventsTheRaise() throws {
+        try skipUnlessOptimized()
         let world = cluster([2, 2, 1])
         restart(2, knowing: 2, world)
         world.crash(world.nodes[2], losingPower: false)
@@ -110,7 +115,8 @@ final class UpgradeTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
-    func testPlannedUpgradeRollsBackAndThenRaisesTheLevel() {
+    func testPlannedUpgradeRollsBackAndThenRaisesTheLevel() throws {
+        try skipUnlessOptimized()
         var plan = Plan(seed: 3)
         (plan.nodes, plan.core, plan.upgrade) = (3, [0, 1, 2], 2)
         let world = World(plan)
@@ -131,7 +137,8 @@ final class UpgradeTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
-    func testLevelPreventsDowngrades() {
+    func testLevelPreventsDowngrades() throws {
+        try skipUnlessOptimized()
         let world = cluster([2, 2, 2])
         XCTAssertEqual(levels(world), [2, 2, 2])
         let node = world.nodes[1]
@@ -147,7 +154,8 @@ final class UpgradeTests: XCTestCase {
     }
 
     /// A node that was away when the level was raised has no entry about it. The others tell it.
-    func testOldProgramStopsBeforeApplyingNewCommands() {
+    func testOldProgramStopsBeforeApplyingNewCommands() throws {
+        try skipUnlessOptimized()
         let world = cluster([2, 2, 2, 2, 1])
         let node = world.nodes[4]
         XCTAssertEqual(levels(world), [1, 1, 1, 1, 1])

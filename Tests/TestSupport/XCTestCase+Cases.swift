@@ -3,7 +3,8 @@ import XCTest
 extension XCTestCase {
     /// Runs a check for each case of a table. If the check fails, a further failure names the case.
     ///
-    /// Each case is like a test of its own: it begins after `setUp`, and a thrown error ends only that case.
+    /// Each case begins after `setUp`, and a thrown error ends only that case. Stored properties keep their values, so
+    /// `setUp` must assign those that a case changes.
     package func forEachCase<Case>(
         _ cases: some Sequence<Case>, file: StaticString = #filePath, line: UInt = #line,
         _ check: (Case) throws -> Void

@@ -1,4 +1,5 @@
 import LeaseholdBase
+import TestSupport
 import XCTest
 
 final class CompactArenaTests: XCTestCase {
@@ -24,7 +25,8 @@ final class CompactArenaTests: XCTestCase {
         }
     }
 
-    func testStringsSurviveMovesAndCopies() {
+    func testStringsSurviveMovesAndCopies() throws {
+        try skipUnlessLongTestsRun()
         var strings = Strings()
         var copies: [Strings] = []
         for step in 0..<3_000 as Range<UInt64> {
@@ -38,7 +40,8 @@ final class CompactArenaTests: XCTestCase {
     }
 
     /// A client fills its quota with one size after the other, and keeps a string in every page.
-    func testMemoryFollowsTheStoredBytes() {
+    func testMemoryFollowsTheStoredBytes() throws {
+        try skipUnlessLongTestsRun()
         var strings = Strings()
         var next: UInt32 = 0
         let quota = 256 << 10

@@ -61,7 +61,8 @@ final class LookupTableTests: XCTestCase {
     }
 
     /// Hashes with few different bits cause long probe sequences and collisions, which test the removal.
-    func testLookupFindsExactlyTheStoredKeys() {
+    func testLookupFindsExactlyTheStoredKeys() throws {
+        try skipUnlessLongTestsRun()
         let cases: [UInt64] = [UInt64.max, 0xF000_0000_0000_000F, 0x0000_0000_FF00_0000, 0]
         forEachCase(cases) { mask in
             let hash = SeededHash(seed: 11)
@@ -134,7 +135,8 @@ final class OrderedIndexTests: XCTestCase {
         return found
     }
 
-    func testCursorReturnsKeysInByteOrder() {
+    func testCursorReturnsKeysInByteOrder() throws {
+        try skipUnlessLongTestsRun()
         for seed in 0..<60 as Range<UInt64> {
             var random = RandomSource(seed: seed)
             let letters: [UInt8] = [0, 1, 0x61, 0x62, 0x7F, 0x80, 0xFF]

@@ -29,7 +29,7 @@ final class FairShareTests: XCTestCase {
     }
 
     func testGreedyOwnersConvergeAndLeaveRoom() {
-        forEachCase([2, 5, 30]) { count in
+        forEachCase(searchSize(debug: [2], optimized: [2, 5, 30])) { count in
             var share = FairShare(capacity: 100_000)
             // The oldest units are released first, as in a queue.
             var queue: [FairShare.Owner] = []

@@ -109,7 +109,8 @@ final class PagedMemoryTests: XCTestCase {
         }
     }
 
-    func testCopiesOfCopiesAreIndependentInAnyOrderOfWrites() {
+    func testCopiesOfCopiesAreIndependentInAnyOrderOfWrites() throws {
+        try skipUnlessLongTestsRun()
         for seed in 0..<12 as Range<UInt64> {
             checkCopies(Records.self, seed: seed)
             checkCopies(Lookups.self, seed: seed)

@@ -9,11 +9,7 @@ import XCTest
 
 /// Damaged backups and directories never trap, even if their checksums are valid.
 final class BackupMutationTests: XCTestCase {
-    #if DEBUG
-    private static let rounds = 400
-    #else
-    private static let rounds = 200_000
-    #endif
+    private static let rounds = searchSize(debug: 100, optimized: 200_000)
 
     /// Changes a few bytes, mostly to extreme values.
     private static func mutate(_ bytes: inout [UInt8], in range: Range<Int>, _ random: inout RandomSource) {

@@ -37,7 +37,8 @@ final class DirectoryReplacementTests: XCTestCase {
     }
 
     /// Node 5 is current, and node 4 is in `previous`. Every crash leaves node 5 or node 6, each with all its files.
-    func testReplacementIsAtomic() {
+    func testReplacementIsAtomic() throws {
+        try skipUnlessLongTestsRun()
         forEachCase([true, false]) { keepsCurrent in
             var start = SimulatedDisk()
             for id: UInt64 in [4, 5] {

@@ -146,6 +146,7 @@ final class StoredFormatTests: XCTestCase {
 
     /// A node that refused a newer command as malformed would diverge from the nodes that execute it.
     func testEveryKindOfCommandIsStoredOrStopsTheNode() throws {
+        try skipUnlessLongTestsRun()
         func stopsTheNode(_ bytes: [UInt8]) -> Bool {
             var (machine, output) = (StateMachine(), ApplyOutput())
             let stamp = EntryStamp(index: LogIndex(1), logTime: .zero, wallTime: .zero)

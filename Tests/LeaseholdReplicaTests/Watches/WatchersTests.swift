@@ -54,7 +54,8 @@ final class WatchersTests: XCTestCase {
         }
     }
 
-    func testNoEventIsLostWithSmallScanLimits() {
+    func testNoEventIsLostWithSmallScanLimits() throws {
+        try skipUnlessLongTestsRun()
         forEachCase([1, 3, 10, 40]) { scans in
             var bench = WatchTestBench(bytes: 2 * WatchedEvent.maxBytes + 20_000, window: 2_048, scansPerTurn: scans)
             try watchAtRandom(&bench, steps: 1_500, seed: UInt64(scans))
@@ -81,6 +82,7 @@ final class WatchersTests: XCTestCase {
     }
 
     func testSlowReadersOfManyTopicsCostLittle() throws {
+        try skipUnlessLongTestsRun()
         // With an empty window, nothing may be sent.
         var bench = WatchTestBench(bytes: 4 << 20, window: 0, scansPerTurn: 100)
         for number in 0..<2_000 { try bench.watch(.name("jobs/\(number)"), over: number % 10) }
@@ -111,6 +113,7 @@ final class WatchersTests: XCTestCase {
     }
 
     func testSlowReaderMustResync() throws {
+        try skipUnlessLongTestsRun()
         var bench = WatchTestBench(bytes: 20_000, window: 4_096)
         try bench.watch(.prefix(""), over: 0)
         try bench.watch(.prefix(""), over: 1)

@@ -178,6 +178,7 @@ final class ReplicationScripts: XCTestCase {
 
     /// Whatever a broken peer sends, the node answers or drops it, and never traps.
     func testExtremeValuesAreDropped() throws {
+        try skipUnlessLongTestsRun()
         let extremes: [UInt64] = [0, 1, 2, 3, UInt64(Int64.max), .max - 1, .max]
         for leads in [false, true] {
             for first in extremes {

@@ -94,7 +94,7 @@ final class ReplicationTraps: XCTestCase {
     /// Random responses in random order, checked against sorting.
     func testTrap14_commitIndexFollowsTheQuorumInAnyResponseOrder() throws {
         var random = RandomSource(seed: 14)
-        for _ in 0..<200 {
+        for _ in 0..<searchSize(debug: 20, optimized: 200) {
             var leader = ScriptedNode(1, try recovery(membership([1, 2, 3, 4, 5])))
             leader.elect(by: [2, 3])
             for _ in 0..<4 { _ = leader.propose() }

@@ -19,6 +19,7 @@ final class LostDiskTests: XCTestCase {
     }
 
     func testWipedDirectoryCountsWithItsOldContents() throws {
+        try skipUnlessOptimized()
         let world = working(1)
         let node = world.nodes[2]
         world.crash(node, losingPower: true)
@@ -36,6 +37,7 @@ final class LostDiskTests: XCTestCase {
     }
 
     func testDamagedDiskCountsWithItsIntendedContents() throws {
+        try skipUnlessOptimized()
         let world = working(2)
         let node = world.nodes[2]
         world.crash(node, losingPower: true)
@@ -48,7 +50,8 @@ final class LostDiskTests: XCTestCase {
             QuorumDurability.holds(node.id, later, try XCTUnwrap(world.checks.commitLedger.term(at: later)), world))
     }
 
-    func testRequiredDetectionIsRecorded() {
+    func testRequiredDetectionIsRecorded() throws {
+        try skipUnlessOptimized()
         forEachCase(1...2 as ClosedRange<UInt64>) { seed in
             let world = working(seed)
             let node = world.nodes[2]

@@ -6,7 +6,8 @@ import XCTest
 
 final class ReinstallCheckTests: XCTestCase {
     /// A cluster that begins further ahead than the plan's clock error explains is still a violation.
-    func testCorrectedClockExcusesOnlyItsPlannedError() {
+    func testCorrectedClockExcusesOnlyItsPlannedError() throws {
+        try skipUnlessOptimized()
         forEachCase(1...4 as ClosedRange<UInt64>, [0, 10_000] as [Int64]) { seed, unplannedSeconds in
             var plan = Plan(seed: seed)
             plan.clocks.wallError = 3_600

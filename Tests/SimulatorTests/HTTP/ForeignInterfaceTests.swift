@@ -19,7 +19,8 @@ final class ForeignInterfaceTests: XCTestCase {
     // MARK: Kubernetes
 
     /// The holder is caller 0. Caller 1 has another connection.
-    func testOnlyTheHoldersOwnConnectionProvesWhoSends() {
+    func testOnlyTheHoldersOwnConnectionProvesWhoSends() throws {
+        try skipUnlessOptimized()
         let cases: [(isDirect: Bool, caller: Int, fields: [String], isProved: Bool)] = [
             (true, 0, [], true), (false, 0, [], false), (true, 1, [], false), (true, 0, ["Via: 1.1 a"], false),
         ]

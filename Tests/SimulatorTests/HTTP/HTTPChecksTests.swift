@@ -55,7 +55,8 @@ final class HTTPChecksTests: XCTestCase {
         }
     }
 
-    func testProgramsGetTheirLeasesAndRunTheSameWayTwice() {
+    func testProgramsGetTheirLeasesAndRunTheSameWayTwice() throws {
+        try skipUnlessOptimized()
         var plan = Plan(profile: .http, seed: 3, faultDuration: 1_500)
         (plan.faults, plan.nodes, plan.core) = ([], 1, [0])
         plan.declared = DeclaredPlan(list: [0], nodes: 1)

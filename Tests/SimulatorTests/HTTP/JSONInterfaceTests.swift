@@ -91,7 +91,8 @@ final class JSONInterfaceTests: XCTestCase {
         XCTAssertLessThan(milliseconds, 200)
     }
 
-    func testBlockingAcquireEndsWithoutALeader() {
+    func testBlockingAcquireEndsWithoutALeader() throws {
+        try skipUnlessOptimized()
         forEachCase([[], ["Idempotency-Key: k"]]) { (fields: [String]) in
             _ = hold()
             let body = #"{"name": "a", "wait": "forever"}"#

@@ -119,12 +119,7 @@ final class LogReplayTests: XCTestCase {
     }
 
     /// The model and the state machine agree on random commands and retries.
-    /// An unoptimised build is ten times slower.
-    #if DEBUG
-    private static let steps = 150
-    #else
-    private static let steps = 600
-    #endif
+    private static let steps = searchSize(debug: 150, optimized: 600)
 
     func testModelMatchesStateMachine() {
         forEachCase(1...12 as ClosedRange<UInt64>) { seed in

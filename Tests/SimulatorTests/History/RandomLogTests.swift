@@ -1,16 +1,12 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
+import TestSupport
 import XCTest
 
 /// Applies random logs to two state machines with different hash seeds and to the reference model.
 final class RandomLogTests: XCTestCase {
-    /// Few seeds in an unoptimised build, which is ten times slower.
-    #if DEBUG
-    private static let seeds: UInt64 = 100
-    #else
-    private static let seeds: UInt64 = 3_000
-    #endif
+    private static let seeds: UInt64 = searchSize(debug: 2, optimized: 3_000)
 
     func testStateMachineMatchesModel() {
         var coverage = LogCoverage()

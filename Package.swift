@@ -23,31 +23,31 @@ let relaxed: [SwiftSetting] = [
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-/// Most of `swift test` is spent compiling tests and the simulator. As one job without the compiler's self-checks, a
-/// target takes half the time. No library or node is built with these flags.
+/// Most of `swift test` is spent compiling. One job for a target saves a quarter of its time, and leaving out the
+/// compiler's self-checks saves a further tenth. A later compiler may refuse these flags. So they apply only to debug
+/// builds, and only to targets that users of the two libraries do not compile.
 let quickDebugBuild: [SwiftSetting] = [
     .unsafeFlags(
         [
             "-whole-module-optimization", "-num-threads", "2", "-no-emit-module-separately-wmo",
-            "-disable-batch-mode", "-index-ignore-system-modules", "-Xfrontend", "-sil-verify-none", "-Xfrontend",
+            "-disable-batch-mode", "-Xfrontend", "-sil-verify-none", "-Xfrontend",
             "-disable-llvm-verify", "-Xfrontend", "-disable-round-trip-debug-types",
             "-Xfrontend", "-disable-ast-verifier", "-Xfrontend", "-disable-sil-ownership-verifier",
         ], .when(configuration: .debug))
 ]
 
-/// Tests have line numbers for crashes and breakpoints. To inspect their variables in a debugger, remove these flags.
-let lineTablesOnly: [SwiftSetting] = [
-    .unsafeFlags(
-        ["-Xfrontend", "-gline-tables-only", "-Xfrontend", "-emit-macro-expansion-files", "-Xfrontend", "none"],
-        .when(configuration: .debug))
-]
+/// CI runs the simulator's tests with the optimized libraries that it has built anyway. Those tests use `@testable`.
+let testableInRelease: [SwiftSetting] = [.unsafeFlags(["-enable-testing"], .when(configuration: .release))]
+
+/// The simulator's tests spend their time in the libraries. Optimizing the tests too would take longer than their run.
+let unoptimizedInRelease: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
 /// The program loads no library from its own folder. Packages that depend on the libraries are not affected.
 let withoutOrigin: [LinkerSetting] = [
     .unsafeFlags(["-ld-path=\(Context.packageDirectory)/Tools/scripts/link-without-origin"], .when(platforms: [.linux]))
 ]
 
-let forTests = relaxed + quickDebugBuild + lineTablesOnly
+let forTests = relaxed + quickDebugBuild
 
 /// The pure targets, lowest first: each may import those before it and nothing else.
 let pure: [Target] = [
@@ -83,7 +83,7 @@ let pure: [Target] = [
         dependencies: [
             "CLeaseholdPage", "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore",
             "LeaseholdReports",
-        ], swiftSettings: strict + returnsSpans),
+        ], swiftSettings: strict + returnsSpans + quickDebugBuild),
 ]
 
 /// C without system calls, for instructions that Swift has no name for.
@@ -109,7 +109,7 @@ let impure: [Target] = [
             "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
             "LeaseholdReplica",
             "LeaseholdSystem",
-        ], swiftSettings: strict),
+        ], swiftSettings: strict + quickDebugBuild),
     .target(
         name: "Leasehold",
         dependencies: [
@@ -136,7 +136,7 @@ let impure: [Target] = [
             "LeaseholdJournal",
             "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdSystem", "LeaseholdServer",
             "Leasehold", "LeaseholdGateway",
-        ], swiftSettings: strict, linkerSettings: withoutOrigin),
+        ], swiftSettings: strict + quickDebugBuild, linkerSettings: withoutOrigin),
     .executableTarget(
         name: "leasehold-examples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker", "server"],
         swiftSettings: relaxed),
@@ -163,22 +163,22 @@ let everyPureTarget: [Target.Dependency] = [
 let simulation: [Target] = [
     .target(
         name: "DiskSimulator", dependencies: ["LeaseholdBase", "Raft", "LeaseholdJournal"],
-        path: "Simulation/DiskSimulator", swiftSettings: strict),
+        path: "Simulation/DiskSimulator", swiftSettings: strict + quickDebugBuild + testableInRelease),
     .target(
         name: "Simulator", dependencies: everyPureTarget + ["DiskSimulator", "LeaseholdHTTP", "LeaseholdSystem"],
-        path: "Simulation/Simulator", swiftSettings: strict + quickDebugBuild),
+        path: "Simulation/Simulator", swiftSettings: strict + quickDebugBuild + testableInRelease),
     .executableTarget(
         name: "simulate",
         dependencies: ["CommandLineToolkit", "LeaseholdBase", "LeaseholdSystem", "DiskSimulator", "Simulator"],
         path: "Simulation/simulate",
-        swiftSettings: relaxed + [.enableUpcomingFeature("InternalImportsByDefault")]),
+        swiftSettings: relaxed + quickDebugBuild + [.enableUpcomingFeature("InternalImportsByDefault")]),
 ]
 
 /// The tests of the SDK and of the repository use Swift Testing. All others use XCTest, with which they compile in a
 /// third of the time.
 let tests: [Target] = [
     .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
-    .testTarget(name: "TestSupport", dependencies: ["LeaseholdBase"], swiftSettings: relaxed),
+    .testTarget(name: "TestSupport", dependencies: ["LeaseholdBase"], swiftSettings: relaxed + quickDebugBuild),
     .testTarget(name: "LeaseholdBaseTests", dependencies: ["LeaseholdBase", "TestSupport"], swiftSettings: forTests),
     .testTarget(name: "RaftTests", dependencies: ["LeaseholdBase", "Raft", "TestSupport"], swiftSettings: forTests),
     .testTarget(
@@ -233,7 +233,7 @@ let tests: [Target] = [
         name: "LeaseholdTestingTests", dependencies: ["Leasehold", "LeaseholdTesting"], swiftSettings: forTests),
     .testTarget(
         name: "SimulatorTests", dependencies: everyPureTarget + ["DiskSimulator", "Simulator", "TestSupport"],
-        swiftSettings: forTests),
+        swiftSettings: forTests + unoptimizedInRelease),
     .testTarget(
         name: "LeaseholdCommandTests",
         dependencies: everyPureTarget + [

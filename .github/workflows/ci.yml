@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint, clients, planted, docs, unit, simulate]
+        stages: [lint, clients, planted, unit, docs, simulate]
         runner: [ubuntu-24.04]
         include:
           - { stages: unit, runner: ubuntu-24.04-arm }

@@ -172,6 +172,7 @@ def kills_in(group):
 @pytest.mark.timeout(1800)
 @pytest.mark.skipif(os.geteuid() != 0, reason="control groups need root")
 @pytest.mark.parametrize(("kind", "cycles"), [(kind, False) for kind in KINDS if kind != "labels"] + [("records", True)])
+@pytest.mark.alone
 def test_full_state_fits_the_memory_of_the_chart(stage, kind, cycles):
     with limited_cluster(stage) as (cluster, groups), contextlib.ExitStack() as stack:
         victim = cluster.line(cluster.client_identity("victim"))

@@ -18,7 +18,7 @@ from harness.ports import free_base
 from harness.python_client import environment
 from harness.timing import say, wait_for
 
-pytestmark = [pytest.mark.nightly, pytest.mark.timeout(1700)]
+pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(1700)]
 
 PAGE = "use/consumers.md"
 SECONDS, PARTITIONS, POISONED, POISON_POSITION = 600, 18, 7, 10

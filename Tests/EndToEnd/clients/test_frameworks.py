@@ -25,7 +25,7 @@ from harness.ports import free_base
 from harness.python_client import environment
 from harness.timing import boot_time, in_time, wait_for
 
-pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(600)]
 
 PAGE = "use/frameworks.md"
 WEB_SERVER = block(PAGE, "def campaign")

@@ -14,7 +14,7 @@ from harness.ports import free_base
 from harness.timing import boot_time, say, wait_for
 
 # The first test builds the server, which takes minutes.
-pytestmark = [pytest.mark.nightly, pytest.mark.timeout(1500)]
+pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(1500)]
 
 TTL = 3.0
 

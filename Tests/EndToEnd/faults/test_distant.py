@@ -11,6 +11,7 @@ ONE_WAY = 250
 
 
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_distant_nodes_keep_their_leader_with_a_longer_election_timeout(stage, request):
     cluster = Cluster(stage, "distant", election_timeout="3s")
     for node in cluster.nodes.values():

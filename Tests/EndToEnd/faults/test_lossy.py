@@ -13,6 +13,7 @@ SLOWEST_GRANT = 2.5
 
 
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_grants_stay_fast_when_a_fifth_of_the_packets_is_lost(namespace, cluster):
     client = cluster.client(timeout=10.0, attempt=5.0)
     ports = f"{cluster.base + 101}-{cluster.base + 103}"

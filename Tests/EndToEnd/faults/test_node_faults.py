@@ -249,6 +249,7 @@ class Site:
 
 @pytest.mark.timeout(1800)
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_clients_keep_and_hand_over_leases_while_one_node_fails(stage):
     """Python, `consul lock` and client-go keep leases of 15 s, and hand them over, while one node of three fails."""
     assert network.LAN.is_available(), "this test needs nftables, and the right to create network namespaces"

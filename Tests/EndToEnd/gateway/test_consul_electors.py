@@ -12,7 +12,7 @@ from harness import packages, processes
 from harness.gateway import paused, start_gateway
 from harness.timing import boot_time, say, wait_for
 
-pytestmark = [pytest.mark.nightly, pytest.mark.timeout(500)]
+pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(500)]
 
 #: Records one tenure: it appends the time to a file for as long as the condition is true.
 WORK = """

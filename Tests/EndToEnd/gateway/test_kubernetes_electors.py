@@ -143,6 +143,7 @@ class Group:
 
 @pytest.mark.timeout(1500)
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_electors_never_lead_together(stage):
     """The electors and the Leasehold leader are killed meanwhile."""
     program, modules = build_go_elector(), installed("kubernetes-python")

@@ -121,6 +121,7 @@ def test_list_of_a_future_version_gets_504(address):
     assert status == 504, f"status of a list that must have the version {version} ({value['metadata']})"
 
 
+@pytest.mark.alone
 def test_watch_gets_a_bookmark_each_minute_and_another_continues_from_it(shared_cluster, address):
     """Only a watch that allows bookmarks gets them. They have the applied index, also if other objects have changed."""
     began, node = boot_time(), next(node for node in shared_cluster.running if node.http_address == address)

@@ -126,6 +126,7 @@ def programs(monkeypatch):
 
 @pytest.mark.timeout(600)
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_primary_that_is_cut_off_commits_nothing_after_the_first_commit_of_its_successor(stage, programs, lan):
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stage, "patroni", http=True, lan=lan, insecure=True)

@@ -64,6 +64,7 @@ def scene(stage, lan):
 
 
 @pytest.mark.parametrize("faults", outages.OUTAGES.values(), ids=outages.OUTAGES)
+@pytest.mark.alone
 def test_leases_are_granted_and_kept(stage, scene, faults):
     addresses = [node.client_address for node in scene.cluster.running]
     # Each node is the first endpoint of one holder.
@@ -104,6 +105,7 @@ def test_removal_that_would_stop_the_cluster_is_refused(scene, faults, removed, 
     assert scene.exit_status("acquire", "after") == 0
 
 
+@pytest.mark.alone
 def test_backup_avoids_a_hung_disk_or_ends_at_its_timeout(stage, scene):
     scene.begin("hang:F")
     assert scene.exit_status("acquire", "held") == 0

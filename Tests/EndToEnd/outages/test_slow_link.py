@@ -12,7 +12,7 @@ from harness.timing import boot_time, say, wait_for
 
 VALUE = bytes(4_000)
 
-pytestmark = [pytest.mark.nightly, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(400)]
 
 
 @pytest.fixture

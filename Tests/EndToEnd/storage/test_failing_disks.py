@@ -143,6 +143,7 @@ def kill_traced(node):
 
 
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_node_with_slow_syncs_does_not_stay_the_leader(cluster, line):
     client = cluster.client(timeout=20)
     held = client.acquire("slow/kept", 3600)[:2]

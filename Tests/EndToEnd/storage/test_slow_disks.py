@@ -71,6 +71,7 @@ def term(cluster):
     return max(status["term"] for status in cluster.statuses(timeout=5).values())
 
 
+@pytest.mark.alone
 def test_slow_syncs_on_all_nodes_cause_no_election_and_end_no_lease(cluster, disks, check_holders):
     before = term(cluster)
     with disks.delayed(cluster.nodes, SYNC_SECONDS):
@@ -79,6 +80,7 @@ def test_slow_syncs_on_all_nodes_cause_no_election_and_end_no_lease(cluster, dis
         assert term(cluster) == before, "term after the slow syncs"
 
 
+@pytest.mark.alone
 def test_killed_leader_is_replaced_while_all_syncs_are_slow(cluster, disks, check_holders):
     leader = cluster.leader()
     with disks.delayed(cluster.nodes, SYNC_SECONDS):
@@ -92,6 +94,7 @@ def test_killed_leader_is_replaced_while_all_syncs_are_slow(cluster, disks, chec
         check_holders()
 
 
+@pytest.mark.alone
 def test_leader_with_a_hung_disk_is_replaced_while_acquires_continue(cluster, disks, check_holders):
     hung = cluster.leader()
     with disks.delayed([hung.id], 3600):

@@ -35,7 +35,7 @@ jobs:
       matrix:
         step: ${{ fromJSON(needs.list.outputs.names) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 100
+    timeout-minutes: 130
     container:
       image: swift:6.3-bookworm
       # End-to-end tests create network namespaces, mount small file systems, and keep data in /dev/shm.

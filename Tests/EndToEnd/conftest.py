@@ -62,6 +62,8 @@ def select_part(config, items, part):
     items[:] = [item for item in items if item.path.resolve() not in others]
 
 
+# This hook runs after the selection with -m, so that a nightly test does not move its whole file to the end in CI.
+@pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
     if part := os.environ.get("END_TO_END_PART"):
         select_part(config, items, part)

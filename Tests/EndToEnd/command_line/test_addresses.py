@@ -10,10 +10,10 @@ from harness.network import Names, configure
 from harness.timing import wait_for
 from harness.tls import create
 
-pytestmark = pytest.mark.nightly
 NODES = "n1.example,n2.example,n3.example"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("network", ["ipv6", "ipv6_dropped", "ipv4_dropped", "ipv6_disabled"])
 def test_default_flags_serve_both_families(stage, lan, network):
     machines = {number: lan.add() for number in (1, 2, 3)}
@@ -60,6 +60,7 @@ def test_command_says_that_a_name_does_not_resolve(stage, namespace, words):
     assert status == 69 and "does not resolve" in error, error
 
 
+@pytest.mark.nightly
 def test_gateway_names_a_missing_address_and_keeps_a_known_one(stage, namespace):
     cluster, names, address = start_http(stage), Names(stage.directory), "127.0.0.1:7700"
     endpoint = cluster.endpoints.replace("127.0.0.1", "node.example")

@@ -138,7 +138,6 @@ def test_examples_work_for_an_administrator(stage):
         assert re.search(pattern, run(stage, cluster.admin, name)), name
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize("name", WITH_LEARNER)
 def test_example_changes_the_voters(stage, cluster, line, name):
     cluster.join(4)
@@ -161,7 +160,6 @@ def test_example_of_dev_starts_five_nodes(stage):
         assert voters(line) == [1, 2, 3, 4, 5]
 
 
-@pytest.mark.nightly
 def test_example_of_serve_founds_a_cluster(stage):
     port = free_base() + 1
     line = CommandLine(stage.binary, f"127.0.0.1:{port}")

@@ -111,14 +111,12 @@ def test_name_that_does_not_resolve(namespace, stage):
     assert "does not resolve" in error["message"]
 
 
-@pytest.mark.nightly
 def test_follower_with_another_list(cluster):
     node = followers(cluster)[0]
     node.declare(node.id, cluster.leader().id)
     await_problem(node, "lists_differ", alone=True)
 
 
-@pytest.mark.nightly
 def test_certificate_near_its_end(stage):
     cluster = SecureCluster(stage, nodes=1)
     node = cluster.start()
@@ -137,7 +135,6 @@ def test_fast_clock(cluster):
     await_metric(cluster.leader(), "clock_wrong")
 
 
-@pytest.mark.nightly
 def test_slow_syncs(stage):
     cluster, disks = Cluster(stage, "slow", nodes=1), SlowDisks(stage.directory)
     node = cluster.start(before=disks.prefix(1))

@@ -110,9 +110,8 @@ def test_hidden_processes_need_a_flag_and_are_awaited(stage, line, setting):
     assert runner.loss()["reason"] == "revoked"
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize("flags", [[], ["--partitions", "1"]], ids=["lease", "partitions"])
-@pytest.mark.parametrize("fault", ["SIGSTOP", "SIGKILL"])
+@pytest.mark.parametrize("fault", [pytest.param("SIGSTOP", marks=pytest.mark.nightly), "SIGKILL"])
 def test_runner_replaces_its_guardian_without_a_list_of_processes(stage, line, flags, fault):
     if not network.is_available():
         pytest.skip("needs the right to create namespaces")

@@ -257,7 +257,6 @@ def test_commands_of_a_stopped_runner_end_in_time_and_it_joins_again(stage, line
     group.stop()
 
 
-@pytest.mark.nightly
 def test_runner_ends_the_command_of_a_stopped_guardian_during_an_outage(stage, cluster, line):
     group = stubborn_group(stage, line, 2, ttl="4s")
     group.grow(1)

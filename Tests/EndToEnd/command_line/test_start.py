@@ -41,14 +41,12 @@ def test_waiting_node_exits_at_sigterm(stage):
     waiting_node(stage, "elsewhere.invalid", "no name").cluster.stop()
 
 
-@pytest.mark.nightly
 def test_node_waits_for_its_host_name(namespace, stage):
     node = waiting_node(stage, "late.invalid", "no name", before=["unshare", "--uts"])
     network.configure("nsenter", f"--uts=/proc/{node.pid}/ns/uts", "hostname", "late")
     node.await_log(" serving ")
 
 
-@pytest.mark.nightly
 def test_node_waits_for_its_address_although_it_could_bind_any(namespace, stage):
     # This setting belongs to the network namespace.
     pathlib.Path("/proc/sys/net/ipv4/ip_nonlocal_bind").write_text("1")
@@ -57,7 +55,6 @@ def test_node_waits_for_its_address_although_it_could_bind_any(namespace, stage)
     node.await_log(" serving ")
 
 
-@pytest.mark.nightly
 def test_node_waits_for_the_name_and_the_address_that_it_listens_at(namespace, stage):
     hosts = pathlib.Path(shutil.copy("/etc/hosts", stage.directory))
     before = ["unshare", "--mount", "sh", "-c", f'mount --bind {hosts} /etc/hosts && exec "$@"', "sh"]
@@ -69,7 +66,6 @@ def test_node_waits_for_the_name_and_the_address_that_it_listens_at(namespace, s
     node.await_log(" serving ")
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize(("error", "advice"), [("-2d", "set the clock"), ("+30y", "if that is right")])
 def test_node_waits_until_its_certificate_is_valid(stage, error, advice):
     node, offset = SecureCluster(stage, nodes=1).nodes[1], pathlib.Path(stage.directory, "offset")
@@ -80,6 +76,5 @@ def test_node_waits_until_its_certificate_is_valid(stage, error, advice):
     node.await_log(" serving ")
 
 
-@pytest.mark.nightly
 def test_arguments_survive_a_preloaded_library_that_changes_the_environment(binary):
     assert processes.run([*with_faketime("FAKETIME=+0"), binary, "version", "-o", "json"], 30)[1].startswith('{"version"')

@@ -1,10 +1,12 @@
 """The Lease API behaves like that of Kubernetes: errors, dry runs, patches, lists, watches and protobuf."""
 
+import json
+
 import pytest
 
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.gateway import events_of, start_http
+from harness.gateway import events_of, followers, paused, start_http
 from harness.kubernetes import GROUP, LONG, LeaseCaller, holders, new_lease, now, released, renewed, version_of
 
 VALID = new_lease("invalid", "a")
@@ -216,6 +218,35 @@ def test_watches_do_not_count_towards_the_limit_of_long_reads(caller, watch):
 def test_watch_from_a_future_version_gets_504(caller):
     latest = version_of(caller.call("GET", ""))
     caller.call("GET", f"?watch=true&resourceVersion={latest + 10**9}", None, 504, "Timeout")
+
+
+def test_lagging_node_waits_for_the_requested_version(cluster):
+    follower, other = followers(cluster)
+    writer = LeaseCaller(other.http_address, "lagging")
+    getter, lister, watcher = (LeaseCaller(follower.http_address, "lagging") for _ in range(3))
+    lease = writer.create(new_lease("a", "a"))
+    for caller in (getter, lister, watcher):
+        caller.read("a")
+    with paused(follower.process):
+        for _ in range(20):
+            lease = writer.replace(renewed(lease))
+        query = f"resourceVersion={version_of(lease)}"
+        getter.send("GET", f"{getter.leases}/a?{query}")
+        lister.send("GET", f"{lister.leases}?{query}&resourceVersionMatch=NotOlderThan")
+        watcher.send("GET", f"{watcher.leases}?watch=true&{query}")
+    assert json.load(getter.connection.getresponse()) == lease, "the Lease from a lagging node"
+    assert json.load(lister.connection.getresponse()).get("items") == [lease], "the list from a lagging node"
+    events = watcher.connection.getresponse()
+    lease = writer.replace(renewed(lease))
+    assert next(events_of(events)) == {"type": "MODIFIED", "object": lease}, "first event from a lagging node"
+
+
+def test_list_of_a_future_version_gets_504(address):
+    """A list is never older than the requested version. Kubernetes waits for that version, and then answers 504."""
+    caller = LeaseCaller(address)
+    version = version_of(caller.call("GET", "")) + 1000
+    status, value = caller.ask("GET", f"{caller.leases}?resourceVersion={version}&resourceVersionMatch=NotOlderThan")
+    assert status == 504, f"status of a list that must have the version {version} ({value['metadata']})"
 
 
 def test_watch_over_several_pages_reports_an_unselected_lease_at_most_once(stage):

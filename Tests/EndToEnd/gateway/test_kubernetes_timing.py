@@ -1,6 +1,5 @@
 """The rules of the Lease API that depend on time. They take two minutes, so `Tools/scripts/nightly` runs this."""
 
-import json
 import os
 import select
 import subprocess
@@ -10,8 +9,8 @@ import time
 import pytest
 
 from harness import processes
-from harness.gateway import API, Caller, events_of, followers, paused, start_http
-from harness.kubernetes import Kubectl, LeaseCaller, new_lease, released, renewed, version_of
+from harness.gateway import API, Caller, start_http
+from harness.kubernetes import Kubectl, LeaseCaller, new_lease, released, version_of
 from harness.packages import install, installed
 from harness.timing import boot_time
 
@@ -90,35 +89,6 @@ def test_watches_of_kubectl_and_python_skip_heartbeats(address, kubectl):
         caller.create(new_lease(name))
         for client, watch in watches.items():
             assert watch.stdout.readline().split()[:1] == [name], f"event of {client}"
-
-
-def test_lagging_node_waits_for_the_requested_version(cluster):
-    follower, other = followers(cluster)
-    writer = LeaseCaller(other.http_address, "lagging")
-    getter, lister, watcher = (LeaseCaller(follower.http_address, "lagging") for _ in range(3))
-    lease = writer.create(new_lease("a", "a"))
-    for caller in (getter, lister, watcher):
-        caller.read("a")
-    with paused(follower.process):
-        for _ in range(20):
-            lease = writer.replace(renewed(lease))
-        query = f"resourceVersion={version_of(lease)}"
-        getter.send("GET", f"{getter.leases}/a?{query}")
-        lister.send("GET", f"{lister.leases}?{query}&resourceVersionMatch=NotOlderThan")
-        watcher.send("GET", f"{watcher.leases}?watch=true&{query}")
-    assert json.load(getter.connection.getresponse()) == lease, "the Lease from a lagging node"
-    assert json.load(lister.connection.getresponse()).get("items") == [lease], "the list from a lagging node"
-    events = watcher.connection.getresponse()
-    lease = writer.replace(renewed(lease))
-    assert next(events_of(events)) == {"type": "MODIFIED", "object": lease}, "first event from a lagging node"
-
-
-def test_list_of_a_future_version_gets_504(address):
-    """A list is never older than the requested version. Kubernetes waits for that version, and then answers 504."""
-    caller = LeaseCaller(address)
-    version = version_of(caller.call("GET", "")) + 1000
-    status, value = caller.ask("GET", f"{caller.leases}?resourceVersion={version}&resourceVersionMatch=NotOlderThan")
-    assert status == 504, f"status of a list that must have the version {version} ({value['metadata']})"
 
 
 @pytest.mark.alone

@@ -63,7 +63,6 @@ def test_follower_with_tls_saves_a_backup_that_restores_the_last_change(stage, b
     assert line.value(None, "settings", "list")["tenures_per_lease"] == 7, "setting in the restored cluster"
 
 
-@pytest.mark.nightly
 def test_new_cluster_is_saved_by_every_node_after_its_first_change(stage, backups):
     cluster = Cluster(stage, "idle", backup_dir=backups, backup_every="1s", backup_keep=1000)
     node = cluster.start()
@@ -154,7 +153,6 @@ def test_full_volume_fails_the_backup_and_keeps_the_older_one(stage, backups):
     assert [name for name in os.listdir(volume) if name.endswith(".backup")] == [saved(node)[-1].name], "backups"
 
 
-@pytest.mark.nightly
 def test_backup_does_not_begin_near_the_memory_limit_of_a_container(stage, backups):
     node = Cluster(stage, "small", nodes=1, backup_dir=backups, backup_every="1s").nodes[1]
     start_with_mounts(node, "mount -t tmpfs tmpfs /sys/fs/cgroup; echo 4194304 > /sys/fs/cgroup/memory.max")

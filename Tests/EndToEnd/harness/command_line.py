@@ -185,7 +185,9 @@ class Dev:
 
     def _read(self):
         for line in self.process.stdout:
-            self.lines.append(line.rstrip("\n"))
+            # The portable backend is tested with a debug build, which begins with a warning.
+            if not line.startswith("leasehold: this is a debug build"):
+                self.lines.append(line.rstrip("\n"))
 
     def find(self, pattern, start=0):
         for line in list(self.lines[start:]):

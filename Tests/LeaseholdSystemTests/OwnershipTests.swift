@@ -38,7 +38,7 @@ final class OwnershipTests: XCTestCase {
 
     /// Only root can give a file away.
     func testEntryOfAnotherUserIsFound() throws {
-        try XCTSkipUnless(geteuid() == 0)
+        try XCTSkipUnless(geteuid() == 0, "needs root")
         let cases: [String] = ["parent", "parent/data", "parent/data/1.log"]
         forEachCase(cases) { name in
             try FileSystem.writeAll([], to: "\(data)/1.log")

@@ -9,7 +9,7 @@ import XCTest
 /// Certificates as `leasehold cert` makes them, checked by the command line of OpenSSL.
 final class AuthorityFolderTests: XCTestCase {
     override func setUpWithError() throws {
-        try XCTSkipUnless(FileManager.default.isExecutableFile(atPath: "/usr/bin/openssl"))
+        try XCTSkipUnless(FileManager.default.isExecutableFile(atPath: "/usr/bin/openssl"), "needs openssl")
     }
 
     /// A temporary directory that is removed at the end of the test.

@@ -23,21 +23,19 @@ package struct MemberTimer: Hashable, Sendable {
 package struct NodeReport: Hashable, Sendable {
     /// How far a node is in stopping.
     package enum StopStage: UInt8, Sendable {
-        case running
+        case running = 0
         /// It was asked to stop, and serves until its exit is safe.
-        case waiting
+        case waiting = 1
         /// It no longer waits.
-        case exiting
+        case exiting = 2
     }
 
     /// Whether a declared node belongs to another cluster that has a leader.
-    package enum Rival: UInt8, Sendable, Comparable {
-        case absent
+    package enum Rival: UInt8, Sendable {
+        case absent = 0
         /// That cluster was restored, and has granted nothing.
-        case unused
-        case mayHaveGranted
-
-        package static func < (left: Rival, right: Rival) -> Bool { left.rawValue < right.rawValue }
+        case unused = 1
+        case mayHaveGranted = 2
     }
 
     /// What a restored cluster has done since the restore. The defaults are those of any other cluster.

@@ -8,24 +8,44 @@ extension ClientCore {
     /// - Returns: Whether the client has moved.
     mutating func changeCluster(after welcome: ServerHello, from index: Int) -> Bool {
         let other = welcome.cluster
+        assert(other != cluster.id && other != .uninitialized, "the node must belong to another cluster")
         connections.recordCluster(other, of: index, isOwn: false, now: context.now)
-        guard configuration.clusterID == .uninitialized, welcome.leader.node != nil else { return false }
+        let isPinned = configuration.clusterID != .uninitialized
+        let hasLeader = welcome.leader.node != nil
+        guard !isPinned, hasLeader else { return false }
         context.marks.hit(.otherClusterSeen)
-        // Before the first acquire, a cluster without a leader keeps no client. The survey then checks the other one.
-        if survey.isWanted, !survey.hasPassed, !cluster.hasShownLeader {
-            moveToCluster(other, of: index)
-            return true
+        if !mayReviseFirstChoice {
+            guard let since = cluster.recordOtherCluster(other, now: context.now),
+                isReplaced(byClusterOf: welcome, since: since)
+            else { return false }
         }
-        guard let since = cluster.recordOtherCluster(other, now: context.now), managedLeaseCount == 0,
-            connections.wereAllTried(since: since),
-            welcome.predecessor == cluster.id || survey.hasFoundConflict
-                || connections.isReportedByMajority(other, since: since)
-        else { return false }
         moveToCluster(other, of: index)
         return true
     }
 
+    /// Suppose that the first node to answer is a remnant of an old cluster, which will never have a leader. The client
+    /// has sent no acquire yet, so it may move at once. The survey then checks the new choice.
+    private var mayReviseFirstChoice: Bool {
+        let isFirstAcquireWaiting = survey.isWanted && !survey.hasPassed
+        return isFirstAcquireWaiting && !cluster.hasShownLeader
+    }
+
+    /// Whether another cluster has taken the place of the client's own, as after a restore or a reinstall.
+    /// - Parameter since: The time from which the reports of endpoints count.
+    private func isReplaced(byClusterOf welcome: ServerHello, since: MonotonicTime) -> Bool {
+        // Only the old cluster can renew the client's leases. An endpoint that was not tried may still lead to it.
+        guard managedLeaseCount == 0, connections.wereAllTried(since: since) else { return false }
+        // A restore begins with a single node, so one endpoint is enough for a successor.
+        let isSuccessor = welcome.predecessor == cluster.id
+        // The survey has refused every acquire because of two clusters. Now the operator has stopped the client's own.
+        let hasOutlastedConflict = survey.hasFoundConflict
+        // One wrong address must not attract the client during an outage. A reinstall shows at most endpoints.
+        let isReinstall = connections.isReportedByMajority(welcome.cluster, since: since)
+        return isSuccessor || hasOutlastedConflict || isReinstall
+    }
+
     private mutating func moveToCluster(_ other: ClusterID, of current: Int) {
+        precondition(configuration.clusterID == .uninitialized, "a client with a configured cluster never moves")
         context.marks.hit(.clusterChanged)
         context.effects.append(.clusterChanged(from: cluster.id, to: other))
         for index in connections.endpoints.indices where index != current && !connections.endpoints[index].isIdle {

@@ -72,39 +72,61 @@ package struct ClusterSurvey: Sendable {
     /// Records the hello of a node of the client's cluster.
     mutating func record(_ hello: ServerHello, dialedAt: MonotonicTime, now: MonotonicTime) {
         guard !hasPassed else { return }
-        let members = hello.connectedMembers.filter { address in
-            hasUnambiguousNames || address.hasPrefix("[")
-                || address.utf8.allSatisfy { "0123456789.:".utf8.contains($0) }
-        }
+        let members = hello.connectedMembers.filter { hasUnambiguousNames || Self.isIPAddress($0) }
         welcome = Welcome(connectedMembers: members, receivedAt: now, dialDuration: now - dialedAt)
+    }
+
+    private static func isIPAddress(_ address: String) -> Bool {
+        let isIPv6 = address.hasPrefix("[")
+        let isIPv4 = address.utf8.allSatisfy { "0123456789.:".utf8.contains($0) }
+        return isIPv6 || isIPv4
     }
 
     /// Decides whether an acquire may be sent to the client's cluster, which has a leader.
     /// - Returns: Nil while answers are missing.
     mutating func verdict(for own: ClusterID, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) -> Bool?
     {
+        assert(!hasPassed, "a survey that has passed is never repeated")
         let now = context.now
         if deadline <= now { closeProbes(&context) }
-        if let round, probes.isEmpty, now - round.startedAt >= Self.lifetime { self.round = nil }
         let connected = pool.endpoints.filter { $0.openConnection != nil }.map(\.address)
-        let known = connected + (now - welcome.receivedAt < Self.lifetime ? welcome.connectedMembers : [])
-        var current =
-            round ?? Round(startedAt: now, endsAt: now + min(welcome.dialDuration + Self.timeout, Self.maxDuration))
-        for address in pool.configuration.endpoints + addresses
-        where now < current.endsAt && current.asked.count < ClientLimits.endpoints
-            && !current.asked.contains(address) && !known.contains(address)
-        {
-            dialCount &+= 1
-            let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount), address: address)
-            probes.append(probe)
-            current.asked.append(address)
-            context.effects.append(.dial(probe.id, address: address))
+        // The address of a member can pass to another cluster, so only a recent hello vouches for it.
+        let isWelcomeRecent = now - welcome.receivedAt < Self.lifetime
+        let known = connected + (isWelcomeRecent ? welcome.connectedMembers : [])
+        var current = currentRound(now: now)
+        for address in pool.configuration.endpoints + addresses where !known.contains(address) {
+            startProbe(of: address, in: &current, &context)
         }
         round = current
         guard probes.isEmpty else { return nil }
         conflict = Refusal(mixing: [(connected.joined(separator: ", "), own)] + current.clusters)
-        (isWanted, hasPassed) = (false, current.clusters.allSatisfy { $0.cluster == own })
+        isWanted = false
+        hasPassed = current.clusters.allSatisfy { $0.cluster == own }
         return hasPassed
+    }
+
+    /// Returns the last round, or a new one if its result is outdated.
+    ///
+    /// A standby repeats its acquire after a conflict. It must notice when the operator has stopped the other cluster, but it
+    /// must not dial all endpoints for each attempt.
+    private func currentRound(now: MonotonicTime) -> Round {
+        if let round {
+            let isOutdated = probes.isEmpty && now - round.startedAt >= Self.lifetime
+            if !isOutdated { return round }
+        }
+        return Round(startedAt: now, endsAt: now + min(welcome.dialDuration + Self.timeout, Self.maxDuration))
+    }
+
+    /// Dials an address, unless the round has asked it already, is over, or has reached the limit of endpoints.
+    private mutating func startProbe(of address: String, in round: inout Round, _ context: inout ClientContext) {
+        let isOpen = context.now < round.endsAt && round.asked.count < ClientLimits.endpoints
+        guard isOpen, !round.asked.contains(address) else { return }
+        dialCount &+= 1
+        let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount), address: address)
+        probes.append(probe)
+        round.asked.append(address)
+        assert(probes.count <= round.asked.count, "no probe outlives its round")
+        context.effects.append(.dial(probe.id, address: address))
     }
 
     mutating func closeProbes(_ context: inout ClientContext) {
@@ -128,8 +150,8 @@ package struct ClusterSurvey: Sendable {
         probes[index].connection = connection
         let start = context.outgoing.count
         // With the client's own instance, this connection would get the notices of its grants.
-        ClientHello(instance: ClientInstance(mix64(instance.rawValue) >> 1 | 1), proof: proof).encodeFrame(
-            into: &context.outgoing)
+        let probeInstance = ClientInstance((mix64(instance.rawValue) >> 1) | 1)
+        ClientHello(instance: probeInstance, proof: proof).encodeFrame(into: &context.outgoing)
         context.effects.append(.send(connection, start..<context.outgoing.count))
     }
 
@@ -146,7 +168,9 @@ package struct ClusterSurvey: Sendable {
             guard header.kind == .serverHello, let hello = try? ServerHello(decoding: bytes.extracting(body)) else {
                 break
             }
-            if hello.leader.node != nil, let probe = probes.first(where: { $0.connection == connection }) {
+            // A remnant of an old cluster has no leader, and must not keep the client from the cluster that works.
+            let hasLeader = hello.leader.node != nil
+            if hasLeader, let probe = probes.first(where: { $0.connection == connection }) {
                 round?.clusters.append((probe.address, hello.cluster))
             }
         }

@@ -77,7 +77,8 @@ extension ClientCore {
 
     /// Whether a refusal shows a mistake in the settings.
     private func isMistake(_ cause: EndpointFailure.Cause) -> Bool {
-        cause.isAboutSettings || cause == .notListening && !refusals.wasAccepted && configuration.hasDefaultEndpoints
+        let hasUnprovenDefaults = configuration.hasDefaultEndpoints && !refusals.wasAccepted
+        return cause.isAboutSettings || (cause == .notListening && hasUnprovenDefaults)
     }
 
     /// Completes the requests that have had no effect. Claims are still renewed and released: their time is limited
@@ -241,7 +242,7 @@ extension ClientCore {
     /// Records that an attempt was not answered in time.
     mutating func handleTimeout(of attempt: Attempt) {
         let isSilent = connections.endpoints[attempt.endpoint].lastAnsweredAt <= attempt.sentAt
-        record(EndpointFailure(isSilent ? .silent : .unconfirmed, EndpointFailure.timeout), at: attempt.endpoint)
+        record(.requestTimeout(isNodeSilent: isSilent), at: attempt.endpoint)
         if attempt.isForwarded {
             // Either the follower does not reach the leader, or this client does not reach the follower.
             handleForwardingFailure(of: attempt.endpoint, isTimeout: true)

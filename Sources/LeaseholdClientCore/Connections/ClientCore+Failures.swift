@@ -4,7 +4,7 @@ package import LeaseholdWire
 /// What has kept the client from the leader since the last outcome of a command.
 extension ClientCore {
     /// The most telling failure. Of equal ones, the newest.
-    package var lastFailure: EndpointFailure? { failures.reversed().max { $0.cause < $1.cause } }
+    package var lastFailure: EndpointFailure? { failures.reversed().max { $0.cause.rank < $1.cause.rank } }
 
     /// Why no node serves the client.
     package var unreachableReason: Refusal {
@@ -34,7 +34,7 @@ extension ClientCore {
         var failure = failure
         failure.address = connections.endpoints[endpoint].address
         let earlier = self.failure(at: endpoint)
-        if let earlier, failure.cause == .unconfirmed, earlier.cause > .unconfirmed { return }
+        if let earlier, failure.cause == .unconfirmed, earlier.cause.rank > failure.cause.rank { return }
         // A discovered endpoint may have been replaced.
         let endpoints = connections.endpoints
         failures.removeAll { old in old.address == failure.address || !endpoints.contains { $0.address == old.address }
@@ -54,9 +54,7 @@ extension ClientCore {
         guard let earlier = failure(at: endpoint), earlier.cause != .unconfirmed else { return }
         failures.removeAll { $0.address == earlier.address }
         // A leader that commits nothing still answers pings.
-        if earlier.detail == EndpointFailure.timeout {
-            record(EndpointFailure(.unconfirmed, earlier.detail), at: endpoint)
-        }
+        if earlier.isRequestTimeout { record(.requestTimeout(isNodeSilent: false), at: endpoint) }
     }
 
     func failure(at endpoint: Int) -> EndpointFailure? {

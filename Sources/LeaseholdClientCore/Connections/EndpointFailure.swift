@@ -3,8 +3,7 @@ package import LeaseholdWire
 
 /// Why an endpoint has not served a client.
 package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
-    /// A later case explains more: if two of three nodes are down, the answer of the third one is the cause.
-    package enum Cause: Hashable, Comparable, Sendable {
+    package enum Cause: Hashable, Sendable {
         /// The connection has ended or failed, for a reason without a case of its own.
         case closed
         case silent
@@ -29,11 +28,45 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         case unauthenticated
         case noQuorum
 
-        /// Whether the endpoint will refuse the client until a setting is changed.
-        var isAboutSettings: Bool { self == .wrongPort || (.incompatible ... .unauthenticated).contains(self) }
+        /// How much the cause explains. Of several failures, a client reports the one with the highest rank. For example, if
+        /// two of three nodes are down, the third one's answer that it has no majority says more than their silence.
+        var rank: Int {
+            switch self {
+            case .closed: 0
+            case .silent: 1
+            case .unresolved: 2
+            case .notListening: 3
+            case .wrongPort: 4
+            case .notReady: 5
+            case .unconfirmed: 6
+            case .noLeader: 7
+            case .otherCluster: 8
+            case .incompatible: 9
+            case .tlsNotSpoken: 10
+            case .tlsRequired: 11
+            case .untrusted: 12
+            case .unauthenticated: 13
+            case .noQuorum: 14
+            }
+        }
 
-        /// Whether a node has answered on an established connection.
-        var isAnswer: Bool { self > .wrongPort && self != .tlsNotSpoken && self != .untrusted }
+        /// Whether the endpoint will refuse the client until a setting is changed.
+        var isAboutSettings: Bool {
+            switch self {
+            case .wrongPort, .incompatible, .tlsNotSpoken, .tlsRequired, .untrusted, .unauthenticated: true
+            case .closed, .silent, .unresolved, .notListening: false
+            case .notReady, .unconfirmed, .noLeader, .otherCluster, .noQuorum: false
+            }
+        }
+
+        /// Whether the client port of a node has responded, even if only with a failed TLS handshake.
+        package var hasReachedNode: Bool {
+            switch self {
+            case .closed, .silent, .unresolved, .notListening, .wrongPort: false
+            case .notReady, .unconfirmed, .noLeader, .otherCluster, .noQuorum: true
+            case .incompatible, .tlsNotSpoken, .tlsRequired, .untrusted, .unauthenticated: true
+            }
+        }
 
         /// The only classification of failed connections.
         var errorCode: ErrorCode {
@@ -70,17 +103,26 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The detail of a request that has timed out on an open connection.
-    static var timeout: String { "no answer in time" }
-
     package let cause: Cause
     package internal(set) var address: String
     /// What the node or the system has said, for people.
     package let detail: String
+    /// Whether a request has timed out on an open connection.
+    private(set) var isRequestTimeout = false
 
     /// - Parameter address: A client core fills it in.
     package init(_ cause: Cause, at address: String = "", _ detail: String) {
-        (self.cause, self.address, self.detail) = (cause, address, detail)
+        self.cause = cause
+        self.address = address
+        self.detail = detail
+    }
+
+    /// A request has timed out on an open connection.
+    /// - Parameter isNodeSilent: Whether the node has answered nothing else since that request was sent.
+    static func requestTimeout(isNodeSilent: Bool) -> Self {
+        var failure = Self(isNodeSilent ? .silent : .unconfirmed, "no answer in time")
+        failure.isRequestTimeout = true
+        return failure
     }
 
     package static func silence(at address: String = "") -> Self { Self(.silent, at: address, "no answer") }
@@ -113,8 +155,10 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
     private var lossCause: (code: String, summary: String) {
         switch cause {
         case .noLeader, .noQuorum: ("no_leader", "the cluster had no leader")
-        case _ where cause.isAnswer: ("unconfirmed", "the cluster was reachable, but confirmed nothing")
-        default: ("unreachable", "no node answered")
+        case .notReady, .unconfirmed, .otherCluster, .incompatible, .tlsRequired, .unauthenticated:
+            ("unconfirmed", "the cluster was reachable, but confirmed nothing")
+        case .closed, .silent, .unresolved, .notListening, .wrongPort, .tlsNotSpoken, .untrusted:
+            ("unreachable", "no node answered")
         }
     }
 }
@@ -129,16 +173,17 @@ extension Refusal {
     ///   - endpointCount: How many endpoints there are.
     ///   - areDefault: Whether they are those of `leasehold dev`, and have never led to a node.
     package init(_ failures: [EndpointFailure], endpointCount: Int, areDefault: Bool) {
-        guard let telling = failures.max(by: { $0.cause < $1.cause }) else {
+        guard let telling = failures.max(by: { $0.cause.rank < $1.cause.rank }) else {
             self.init(.unreachable, message: "no leader was reached; \(EndpointFailure.Cause.noLeader.advice)")
             return
         }
-        let mistakes = failures.count { $0.cause.isAboutSettings || areDefault && $0.cause == .notListening }
+        let mistakes = failures.count { $0.cause.isAboutSettings || (areDefault && $0.cause == .notListening) }
         let isCertain = !telling.cause.isAboutSettings || telling.cause == .unauthenticated || mistakes >= endpointCount
         let alike = failures.filter { $0.detail == telling.detail }.map(\.address).joined(separator: ", ")
         var parts = ["\(alike): \(telling.detail)"]
         // Without any answer, each endpoint may have its own trouble.
-        for other in failures where telling.cause < .wrongPort && other.detail != telling.detail {
+        let hasAnswer = telling.cause.hasReachedNode || telling.cause == .wrongPort
+        for other in failures where !hasAnswer && other.detail != telling.detail {
             parts.append("\(other.address): \(other.detail)")
         }
         if areDefault, telling.cause == .notListening {

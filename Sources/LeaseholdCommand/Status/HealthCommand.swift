@@ -57,7 +57,7 @@ package struct NodeHealth: Sendable {
         let probe = try ClusterProbe.askOrFail(.status, at: [address], within: timeout)
         if let mistake = probe.mistake(areDefault: isDefault) { throw mistake }
         status = probe.nodes.first?.status
-        guard status != nil || probe.failures.contains(where: { $0.cause > .wrongPort }) else { throw probe.error() }
+        guard status != nil || probe.failures.contains(where: \.cause.hasReachedNode) else { throw probe.error() }
     }
 
     private static let unknownReason =

@@ -59,9 +59,8 @@ extension ClusterStatus {
             let probe = try ClusterProbe.askOrFail(.statusOfMembers, at: endpoints, within: remaining)
             if let mistake = probe.mistake(areDefault: arguments.hasDefaultEndpoints) { throw mistake }
             // A node that refuses the connection has said why.
-            if probe.nodes.isEmpty, probe.refusals.isEmpty, probe.failures.contains(where: { $0.cause > .notReady }) {
-                throw probe.error()
-            }
+            let isRefused = probe.failures.contains { $0.cause.hasReachedNode && $0.cause != .notReady }
+            if probe.nodes.isEmpty, probe.refusals.isEmpty, isRefused { throw probe.error() }
             // The last probe may have had no time.
             if !probe.failures.isEmpty || lastError == nil { lastError = probe.error() }
             for endpoint in probe.refusals where !refused.contains(endpoint) { refused.append(endpoint) }

@@ -4,11 +4,11 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// Two clusters must not both grant. A *rival* is another cluster with a leader, at a declared name.
+/// Keeps a restored cluster from granting leases beside a *rival*: another cluster with a leader, at a declared name.
 ///
-/// The restored cluster gives way: its leader holds the quarantine while there is a rival, and begins it again if the rival
-/// may have granted leases. A cluster that already grants leases ignores a rival that has granted none. That rival holds
-/// its own quarantine, and one mistaken restore must not stop a healthy cluster.
+/// Suppose that an operator restores a backup while the old cluster is still running, or restores it on two machines. Both
+/// clusters could then grant the same lease. So the leader of a restored cluster extends its quarantine while there is a
+/// rival.
 extension Automation {
     /// The reports of declared nodes that belong to a rival.
     func rivals(of cluster: ClusterID) -> [NodeReport] {
@@ -18,52 +18,77 @@ extension Automation {
         }
     }
 
-    /// What this node sees itself, or has seen and remembers.
+    /// The most dangerous rival that this node sees or remembers.
     func rival(_ context: AutomationContext) -> NodeReport.Rival {
         rivalRememberedUntil == nil ? visibleRival(of: context.cluster) : .mayHaveGranted
     }
 
     private func visibleRival(of cluster: ClusterID) -> NodeReport.Rival {
-        rivals(of: cluster).map { $0.restore.isUnused ? .unused : .mayHaveGranted }.max() ?? .absent
+        .mostDangerous(of: rivals(of: cluster).map { $0.restore.isUnused ? .unused : .mayHaveGranted })
     }
 
-    /// Decides what the leader of a restored cluster proposes, and logs a conflict.
-    mutating func checkRivals(_ context: AutomationContext, _ output: inout TurnOutput) {
+    /// Decides whether the leader of a restored cluster proposes to hold the quarantine.
+    mutating func checkRivals(_ context: AutomationContext) {
         quarantineHold = nil
         guard let restore = context.restore else { return }
         #if PLANTED_BUGS
         if planted(.rivalIgnored) { return }
         #endif
-        // The holders of a rival outlast it, so it counts until a leader has had the time to hear of it.
-        if visibleRival(of: context.cluster) == .mayHaveGranted || rivalRememberedUntil != nil && context.leader == nil
-        {
+        updateRememberedRival(context)
+        switch NodeReport.Rival.mostDangerous(of: [rival(context)] + rivalsReportedByMembers(context)) {
+        case .absent: break
+        case .unused:
+            // A mistaken restore must not stop a cluster that serves. The unused rival holds its own quarantine instead.
+            let isServing = !restore.isUnused && !restore.isInQuarantine
+            if !isServing { quarantineHold = .holdQuarantine(restarts: false) }
+        case .mayHaveGranted:
+            // The rival may have granted a lease just now, so the whole quarantine must pass again.
+            quarantineHold = .holdQuarantine(restarts: true)
+        }
+    }
+
+    /// Suppose that a rival grants a lease and stops, while this cluster has no leader. The holder still works, so the next
+    /// leader must restart the quarantine. This node therefore reports the rival until a leader has had time to hear of it.
+    private mutating func updateRememberedRival(_ context: AutomationContext) {
+        let isVisible = visibleRival(of: context.cluster) == .mayHaveGranted
+        let awaitsLeader = rivalRememberedUntil != nil && context.leader == nil
+        if isVisible || awaitsLeader {
             rivalRememberedUntil = context.now + reportLifetime
         } else if let end = rivalRememberedUntil, context.now >= end {
             rivalRememberedUntil = nil
         }
-        let members = trustedReports.filter {
-            $0.cluster == context.cluster && $0.hasLeader
-                && context.membership.member($0.identity.node)?.peerAddress == $0.peerAddress
-        }
-        let rival = members.reduce(rival(context)) { max($0, $1.rival) }
-        guard rival == .mayHaveGranted || rival == .unused && (restore.isUnused || restore.isInQuarantine) else {
-            return
-        }
-        quarantineHold = .holdQuarantine(restarts: rival == .mayHaveGranted)
-
     }
 
-    /// - Parameter givesWay: Whether this cluster holds its quarantine.
-    func rivalProblem(in cluster: ClusterID, givesWay: Bool) -> Problem? {
+    /// In a network partition, a follower may reach a rival that the leader does not reach.
+    ///
+    /// A removed node does not count, because it may be compromised. Nor does a member without a leader: it remembers a rival
+    /// without a time limit, and would restart the quarantine again and again.
+    private func rivalsReportedByMembers(_ context: AutomationContext) -> [NodeReport.Rival] {
+        trustedReports.filter { report in
+            let member = context.membership.member(report.identity.node)
+            let isMember = report.cluster == context.cluster && member?.peerAddress == report.peerAddress
+            return isMember && report.hasLeader
+        }.map(\.rival)
+    }
+
+    /// The problem that `status` shows while this node sees a rival.
+    func rivalProblem(in cluster: ClusterID) -> Problem? {
         let rivals = rivals(of: cluster)
         guard !rivals.isEmpty else { return nil }
         let names = rivals.map(\.clientAddress).sorted().joined(separator: ", ")
         let mayGrant = rivals.contains { !$0.restore.isUnused }
-        let effect = givesWay ? "; this restored cluster grants no leases" : ""
+        let effect = quarantineHold != nil ? "; this restored cluster grants no leases" : ""
         return Problem(
             .restoreConflict,
             "\(names) \(rivals.count == 1 ? "belongs to another cluster" : "belong to other clusters"), "
                 + "which \(mayGrant ? "may have granted leases" : "granted nothing since a restore")\(effect)",
             next: Enrollment.rivalAdvice)
+    }
+}
+
+extension NodeReport.Rival {
+    fileprivate static func mostDangerous(of rivals: [Self]) -> Self {
+        if rivals.contains(.mayHaveGranted) { return .mayHaveGranted }
+        return rivals.contains(.unused) ? .unused : .absent
     }
 }

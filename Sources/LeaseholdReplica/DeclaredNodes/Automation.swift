@@ -124,7 +124,7 @@ struct Automation: Sendable {
     ) -> AutomationAction? {
         guard firstEntry == nil else { return nil }
         if compareStates(context, &output) { return .withdraw(.stateDiverged) }
-        checkRivals(context, &output)
+        checkRivals(context)
         updateTimers(raft, context)
         let (enrollment, previousRequest) = (enrollment(context), joinRequest.take())
         mayBootstrap = enrollment.mayBootstrap

@@ -37,7 +37,7 @@ struct Objections: Sendable {
 
     /// At most one of each name.
     private(set) var received: [Objection] = []
-    /// The processes that this node has found rolled back. What they say counts for nothing.
+    /// The processes that this node has found rolled back. Their reports and objections are ignored.
     private(set) var copies: [Incarnation] = []
     private(set) var isStarting = true
     /// The first turn. The recovery of the journal may have taken long before it.
@@ -62,12 +62,22 @@ struct Objections: Sendable {
     mutating func checkStart(isHeard: Bool, declaresPeers: Bool, now: MonotonicTime) -> MonotonicTime {
         guard isStarting else { return .never }
         let start = startedAt ?? now
-        let end = start + (!isHeard ? Self.maxStartWait : declaresPeers ? .zero : Self.minStartWait)
-        (startedAt, isStarting) = (start, now < end)
+        let wait: Nanoseconds =
+            if !isHeard {
+                Self.maxStartWait
+            } else if declaresPeers {
+                .zero
+            } else {
+                // An old disk may come with an old list. A witness that is missing from that list must dial this node.
+                Self.minStartWait
+            }
+        let end = start + wait
+        startedAt = start
+        isStarting = now < end
         return isStarting ? end : .never
     }
 
-    /// A directory that has just founded a cluster has no past.
+    /// Ends the wait of a node that has just initialized a cluster. No node can have seen a later state of its directory.
     mutating func skipStartWait() { isStarting = false }
 
     // MARK: Reports
@@ -76,6 +86,7 @@ struct Objections: Sendable {
     mutating func recordVerdict(on process: Incarnation, isRolledBack: Bool) {
         copies.removeAll { $0 == process }
         if isRolledBack { copies = copies.suffix(Self.maxCount - 1) + [process] }
+        assert(copies.count <= Self.maxCount, "the list of copies is bounded")
     }
 
     /// Records the objection in the report of an authenticated node, if it has one.
@@ -83,31 +94,8 @@ struct Objections: Sendable {
     ///   - process: This node's process.
     ///   - isDeclared: Whether the sender's name is in this node's list.
     mutating func record(_ report: NodeReport, process: Incarnation, isDeclared: Bool, _ context: AutomationContext) {
-        let isGrantingSuccessor =
-            report.membership?.predecessor == context.cluster && !report.restore.isUnused
-            && !report.restore.isInQuarantine
-        // The restored cluster has given way, or the operator has emptied that node. A report that merely does not show a
-        // successor proves nothing: the first one on a connection has no membership, and a starting node has no state.
-        received.removeAll {
-            $0.reason == .replaced && $0.name == report.peerAddress
-                && (report.cluster != $0.cluster || report.restore.isInQuarantine)
-        }
-        guard report.fault == nil, report.cluster != .uninitialized else { return }
-        let id = context.identity.node
-        let reason: Objection.Reason
-        if report.rolledBackProcess == process {
-            reason = .rolledBack
-        } else if report.cluster == context.cluster, context.membership.isVoter(id),
-            report.membership?.hasRemoved(id) == true
-        {
-            reason = .removed
-        } else if isGrantingSuccessor, isDeclared,
-            isStarting || context.leaderless >= Enrollment.minLeaderless
-        {
-            reason = .replaced
-        } else {
-            return
-        }
+        dropObjectionOfFormerSuccessor(report)
+        guard let reason = reason(in: report, against: process, isDeclared: isDeclared, context) else { return }
         received.removeAll { $0.name == report.peerAddress }
         guard received.count < Self.maxCount else { return }
         received.append(
@@ -116,36 +104,95 @@ struct Objections: Sendable {
                 cluster: report.cluster, isLate: !isStarting))
     }
 
-    /// Chooses the objection that counts.
-    /// - Parameter reports: The newest reports of other nodes.
-    mutating func update(reports: [NodeReport], _ context: AutomationContext) {
-        let others = reports.filter { $0.cluster == context.cluster }
-        // A cluster that works beside its successor gains nothing if its nodes drop out one by one.
-        if others.contains(where: \.hasLeader) { received.removeAll { $0.reason == .replaced } }
-        current = received.first { objection in
-            guard !copies.contains(objection.process), !context.isBlocked(objection.name) else { return false }
-            return objection.reason == .replaced
-                || objection.cluster == context.cluster && Self.mayBeMember(objection, others, context)
+    /// Suppose that a restore was a mistake. The operator empties the restored node, or that node returns to its
+    /// quarantine. It then grants no leases, so this node may vote again.
+    ///
+    /// A report that merely fails to show a successor is not enough. The first report on a connection has no membership,
+    /// and a node that is starting has no state yet.
+    private mutating func dropObjectionOfFormerSuccessor(_ report: NodeReport) {
+        received.removeAll { objection in
+            guard objection.reason == .replaced, objection.name == report.peerAddress else { return false }
+            let hasLeftSuccessor = report.cluster != objection.cluster
+            return hasLeftSuccessor || report.restore.isInQuarantine
         }
     }
 
-    /// An old directory may not know the sender. But a removed node may be compromised, and must stop nothing.
-    private static func mayBeMember(_ objection: Objection, _ others: [NodeReport], _ context: AutomationContext)
+    /// Returns why a report objects to this node's process, or nil if it does not object.
+    private func reason(
+        in report: NodeReport, against process: Incarnation, isDeclared: Bool, _ context: AutomationContext
+    ) -> Objection.Reason? {
+        let hasSoundData = report.fault == nil && report.cluster != .uninitialized
+        guard hasSoundData else { return nil }
+        if report.rolledBackProcess == process { return .rolledBack }
+
+        // A disk from before this node's removal still lists it as a voter. With other old disks, it could elect a leader.
+        let id = context.identity.node
+        let provesRemoval = report.cluster == context.cluster && report.membership?.hasRemoved(id) == true
+        if provesRemoval, context.membership.isVoter(id) { return .removed }
+
+        // Old nodes that return after a restore could elect a leader, and both clusters would grant the same lease. But a
+        // mistaken restore must not stop a cluster that works, even if that cluster is in the middle of an election.
+        let isSuccessor = report.membership?.predecessor == context.cluster
+        let isGranting = !report.restore.isUnused && !report.restore.isInQuarantine
+        let isOutOfService = isStarting || context.leaderless >= Enrollment.minLeaderless
+        if isDeclared, isSuccessor, isGranting, isOutOfService { return .replaced }
+        return nil
+    }
+
+    // MARK: The objection that counts
+
+    /// Chooses the objection that counts.
+    /// - Parameter reports: The newest reports of other nodes.
+    mutating func update(reports: [NodeReport], _ context: AutomationContext) {
+        assert(received.count <= Self.maxCount, "the list of objections is bounded")
+        let peers = reports.filter { $0.cluster == context.cluster }
+        // Suppose that this cluster has a leader beside its successor. A rolling restart would suspend one node after the
+        // other, and end in an outage. In that case the successor stops granting instead: see `checkRivals`.
+        if peers.contains(where: \.hasLeader) { received.removeAll { $0.reason == .replaced } }
+        current = received.first { objection in
+            let isSenderTrusted = !copies.contains(objection.process) && !context.isBlocked(objection.name)
+            guard isSenderTrusted else { return false }
+            switch objection.reason {
+            case .replaced: return true
+            case .rolledBack, .removed:
+                return objection.cluster == context.cluster && Self.mayBeMember(objection, peers, context)
+            }
+        }
+    }
+
+    /// Whether the sender of an objection may be a current member.
+    ///
+    /// A rolled-back directory does not know the members that joined later, and their objections must count. But a removed
+    /// node may be compromised, and must not be able to suspend a member.
+    /// - Parameter peers: The reports of other nodes of this cluster.
+    private static func mayBeMember(_ objection: Objection, _ peers: [NodeReport], _ context: AutomationContext) -> Bool
+    {
+        let id = objection.sender.node
+        let isRemoved = context.membership.hasRemoved(id) || peers.contains { $0.membership?.hasRemoved(id) == true }
+        if isRemoved { return false }
+        guard let member = context.membership.member(id) else { return !hasInventedID(objection, peers, context) }
+        // A removed node could object under the ID of a member, but its certificate does not have that member's name.
+        return member.peerAddress == objection.name && member.incarnation == objection.sender.incarnation
+    }
+
+    /// A removed node could object under an ID that it has invented. A real member's ID was committed, so an ID is invented
+    /// if a majority of the voters has never heard of it.
+    private static func hasInventedID(_ objection: Objection, _ peers: [NodeReport], _ context: AutomationContext)
         -> Bool
     {
-        let (id, own) = (objection.sender.node, context.membership)
-        guard !own.hasRemoved(id), !others.contains(where: { $0.membership?.hasRemoved(id) == true }) else {
-            return false
-        }
-        if let member = own.member(id) {
-            return member.peerAddress == objection.name && member.incarnation == objection.sender.incarnation
-        }
-        // It may have made up its ID. A majority would know it. This node's word counts once it has waited for objections,
-        // and only if there is a removed node at all.
-        let countsItself = objection.isLate && own.highestID.rawValue > UInt64(own.members.count)
-        return !own.isQuorum { voter in
-            voter == context.identity.node && countsItself
-                || others.contains { $0.identity.node == voter && $0.membership.map { $0.highestID < id } == true }
+        let id = objection.sender.node
+        let membership = context.membership
+        assert(id > membership.highestID, "each lower ID belongs to a member or to a removed node")
+        // This node may not know the ID because its own disk was rolled back. So it counts towards that majority only if its
+        // wait at the start has passed without this objection, and only if it knows of a removed node that could lie.
+        let knowsRemovedNode = membership.highestID.rawValue > UInt64(membership.members.count)
+        let countsItself = objection.isLate && knowsRemovedNode
+        return membership.isQuorum { voter in
+            if voter == context.identity.node, countsItself { return true }
+            return peers.contains { peer in
+                guard peer.identity.node == voter, let highestID = peer.membership?.highestID else { return false }
+                return highestID < id
+            }
         }
     }
 }
@@ -170,7 +217,7 @@ extension Objections.Objection {
 }
 
 extension Membership {
-    /// Whether a node was a member, and is none any more. IDs are never reused.
+    /// Whether a node is a former member. IDs are never reused.
     func hasRemoved(_ id: NodeID) -> Bool { id <= highestID && member(id) == nil }
 }
 
@@ -181,8 +228,10 @@ extension Automation {
         let declaresPeers = voters.count > 1 && voters.allSatisfy { declaration.list.contains($0.peerAddress) }
         let due = objections.checkStart(isHeard: discovery.hasHeardAll, declaresPeers: declaresPeers, now: context.now)
         nextCheck = min(nextCheck, due)
-        guard !objections.received.isEmpty || objections.current != nil, fault == nil else { return }
         let wasSuspended = objections.current != nil
+        let mayChange = wasSuspended || !objections.received.isEmpty
+        // A node with a fault has already left consensus.
+        guard mayChange, fault == nil else { return }
         objections.update(reports: trustedReports, context)
         if let problem = objections.current?.problem, !wasSuspended {
             output.log(.warning, "suspended", "this node is suspended: \(problem.cause); \(problem.nextStep)")

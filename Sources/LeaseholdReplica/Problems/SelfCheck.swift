@@ -154,7 +154,7 @@ extension Automation {
                 Problem(.stateDiverged, "its state differs from the majority's, so it does not serve", next: next))
         case nil: break
         }
-        if let problem = rivalProblem(in: cluster, givesWay: quarantineHold != nil) { problems.append(problem) }
+        if let problem = rivalProblem(in: cluster) { problems.append(problem) }
         guard let leader else { return problems }
         guard leader.peerAddress == declaration.own.peerAddress else {
             if let list = discovery.contact(named: leader.peerAddress)?.report.declared, list != declaration.list.names

@@ -60,9 +60,9 @@ package struct JournalConfiguration: Hashable, Sendable {
         self.retainedTailBytes = min(64 << 20, budget / 8)
     }
 
-    /// Returns the size of a segment with room for a batch of this size and two sync markers.
+    /// Returns the size of a segment with room for a batch of this size.
     func segmentBytes(holding batchBytes: Int) -> Int {
-        let needed = JournalFormat.segmentHeaderBytes + batchBytes + 2 * JournalFormat.batchHeaderBytes
+        let needed = JournalFormat.firstBatchOffset + batchBytes
         return JournalFormat.aligned(max(segmentBytes, needed))
     }
 }

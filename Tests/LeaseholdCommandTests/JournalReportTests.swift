@@ -14,10 +14,10 @@ final class JournalReportTests: XCTestCase {
         SegmentHeader(
             identity: identity, segmentID: 1, firstIndex: LogIndex(1), firstBatch: 1, previousTerm: .zero, term: Term(3)
         ),
-        size: 4096)
+        size: 4096, syncMarker: nil)
     static let batch = JournalInspector.Item.batch(
         BatchHeader(
-            flags: .syncMarker, identity: identity, segmentID: 1, number: 1, lastIndex: LogIndex(7), lastTerm: Term(3),
+            flags: [], identity: identity, segmentID: 1, number: 1, lastIndex: LogIndex(7), lastTerm: Term(3),
             commitIndex: LogIndex(6), payloadCount: 0, payloadChecksum: 0),
         offset: 128)
     static let entry = JournalRecord.entry(

@@ -273,10 +273,10 @@ final class FailureTests: XCTestCase {
     func testNewerFormatIsNotReportedAsDamage() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         let name = harness.journal.segments[0].name
-        for (offset, length) in [(0, 128), (128, 96)] {
+        for (offset, length) in [(0, 128), (224, 96)] {
             var disk = harness.disk
             disk.overwriteDurably(name) { bytes in
-                bytes[offset + 8] = 3
+                bytes[offset + 8] = 4
                 bytes.overwrite(
                     uint32: CRC32C.checksum(Array(bytes[offset + 8..<offset + length])), at: offset + 4)
             }
@@ -288,7 +288,7 @@ final class FailureTests: XCTestCase {
                     XCTFail("\(error)")
                     continue
                 }
-                assertContains(reason, "format 3, and this program reads formats 2 to 2: use a later version")
+                assertContains(reason, "format 4, and this program reads formats 3 to 3: use a later version")
                 XCTAssertEqual(error.code, "not_supported")
                 assertContains(error.description, name)
             }
@@ -297,7 +297,7 @@ final class FailureTests: XCTestCase {
 
     func testOtherIdentityFormatIsNotReportedAsDamage() {
         let cases: [(format: Int, advice: String)] = [
-            (1, "it was written before the first release"), (3, "use a later version of it"),
+            (2, "it was written before the first release"), (4, "use a later version of it"),
         ]
         forEachCase(cases) { format, advice in
             var harness = try JournalHarness()
@@ -308,7 +308,7 @@ final class FailureTests: XCTestCase {
             }
             let error = assertThrows(JournalError.self) { try JournalDirectory.identity(on: &harness.disk) }
             XCTAssertEqual(error?.code, "not_supported")
-            let reason = "identity format \(format), and this program reads formats 2 to 2: \(advice)"
+            let reason = "identity format \(format), and this program reads formats 3 to 3: \(advice)"
             XCTAssertEqual(error?.description.contains(reason), true)
         }
     }

@@ -13,9 +13,10 @@ final class InspectorTests: XCTestCase {
         var inspector = try JournalInspector(on: &disk)
         while let item = inspector.next(on: &disk) {
             switch item {
-            case .segment: counts["segment", default: 0] += 1
-            case .batch(let batch, _):
-                counts[batch.flags.contains(.syncMarker) ? "syncMarker" : "batch", default: 0] += 1
+            case .segment(_, _, _, let marker):
+                counts["segment", default: 0] += 1
+                counts["synced"] = marker.map { Int($0.number) }
+            case .batch: counts["batch", default: 0] += 1
             case .record(.entry(let header, let position)):
                 XCTAssertEqual(
                     inspector.payload(at: position),
@@ -37,7 +38,7 @@ final class InspectorTests: XCTestCase {
         XCTAssertEqual(
             counts,
             [
-                "segment": segments, "clear": segments, "batch": 15, "syncMarker": 1, "record": 1,
+                "segment": segments, "clear": segments, "batch": 15, "synced": 15, "record": 1,
                 "entry": harness.last.entries.count,
             ])
     }

@@ -37,7 +37,7 @@ final class MutationTests: XCTestCase {
             var segment = Array(bytes[..<128])
             Self.mutate(&segment, &random)
             if case .header = SegmentHeader.read(segment.span.bytes) { segments += 1 }
-            var batch = Array(bytes[128..<224])
+            var batch = Array(bytes[224..<320])
             Self.mutate(&batch, &random)
             if case .header = BatchHeader.read(batch.span.bytes) { batches += 1 }
             var file = identity
@@ -94,7 +94,7 @@ final class MutationTests: XCTestCase {
 
     /// Damages a file. Half of the time, corrects the checksums of the damaged batch.
     private static func damage(_ bytes: inout [UInt8], _ random: inout RandomSource) {
-        var offset = 128
+        var offset = 224
         var batches: [Range<Int>] = []
         while offset + 96 <= bytes.count,
             case .header(let batch) = BatchHeader.read(Array(bytes[offset..<offset + 96]).span.bytes)

@@ -125,13 +125,15 @@ final class RunningTests: XCTestCase {
         harness.append(1)
         harness.flush()
         XCTAssertEqual(harness.journal.deadline, harness.now + .milliseconds(5))
+        harness.journal.recordCommit(through: LogIndex(1))
+        let usedBytes = harness.journal.usedBytes
         harness.wait(.milliseconds(4))
-        XCTAssertEqual(harness.journal.lastSyncedBatch, 1)
+        XCTAssertEqual(try recovered(from: harness.disk).commit, .zero)
         harness.wait(.milliseconds(1))
-        XCTAssertEqual(harness.journal.lastSyncedBatch, 2)
+        XCTAssertEqual(try recovered(from: harness.disk).commit, LogIndex(1))
         XCTAssertEqual(harness.journal.deadline, .never)
-        harness.wait(.seconds(1))
-        XCTAssertEqual(harness.journal.lastSyncedBatch, 2)
+        XCTAssertEqual(harness.journal.lastSyncedBatch, 1, "a lost marker must not look like a rollback")
+        XCTAssertEqual(harness.journal.usedBytes, usedBytes, "a marker must not use the reserve of a full disk")
         harness.append(1)
         harness.flush()
         harness.append(1)
@@ -155,7 +157,7 @@ final class RunningTests: XCTestCase {
             XCTAssertEqual(harness.last, expected)
             harness.stop()
             XCTAssertTrue(harness.journal.isStopped)
-            XCTAssertEqual(harness.journal.lastSyncedBatch, 2)
+            XCTAssertEqual(harness.journal.lastSyncedBatch, 1)
         }
         // After a kill, recovery copies the segment.
         try harness.reopen(seed: 50)

@@ -83,8 +83,7 @@ final class TrapTests: XCTestCase {
     func testTrap41_damageInTheMiddleIsNeverTruncated() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         for segment in harness.journal.segments {
-            // All batches except the last one with records and its sync marker.
-            for batch in DamageTests.batches(harness.disk, segment.name).dropLast() {
+            for batch in DamageTests.batches(harness.disk, segment.name) {
                 for position in [batch.lowerBound, batch.lowerBound + 90, batch.upperBound - 20] {
                     var disk = harness.disk
                     disk.overwriteDurably(segment.name) { $0[position] ^= 0x10 }
@@ -187,6 +186,7 @@ final class TrapTests: XCTestCase {
         let expected = harness.last
         try harness.reopen()
         XCTAssertEqual(harness.disk.fileNumber(name), inode)
+        XCTAssertEqual(harness.disk.durableCopy().contents(name), harness.disk.contents(name))
         XCTAssertEqual(harness.last, expected)
         harness.append(1)
         harness.flush()

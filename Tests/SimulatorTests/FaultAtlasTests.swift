@@ -82,7 +82,7 @@ final class FaultAtlasTests: XCTestCase {
                 var disk = SimulatedDisk(choices: SeededChoices(seed: seed), nodeIndex: 1)
                 disk.copyContents(of: whole)
                 var atlas = FaultAtlas(protecting: [0, 2])
-                guard disk.damage(kind, isVisible: seed % 2 == 0, &atlas, at: 5) else {
+                guard disk.damage(kind, isVisible: seed % 2 == 0, isIdle: sealed, &atlas, at: 5) else {
                     refused += 1
                     continue
                 }
@@ -132,7 +132,7 @@ final class FaultAtlasTests: XCTestCase {
                 var disk = SimulatedDisk(choices: SeededChoices(seed: seed), nodeIndex: 1)
                 disk.copyContents(of: whole)
                 var atlas = FaultAtlas(protecting: [0, 2])
-                if disk.damage(.lostWrite, isVisible: true, &atlas, at: 5) { hits += 1 }
+                if disk.damage(.lostWrite, isVisible: true, isIdle: sealed, &atlas, at: 5) { hits += 1 }
             }
             XCTAssertEqual((hits > 0), sealed)
         }

@@ -8,13 +8,15 @@ struct DamageChooser {
         var offsets: [String: [Int]] = [:]
     }
 
+    private static let blockBytes = 4096
+
     private let disk: SimulatedDisk
     private let map: JournalMap
     private var random: RandomSource
     /// Segments without damage. Further damage to a segment could remove the evidence that makes the first damage
     /// detectable.
     private let undamagedSegments: [JournalMap.Segment]
-    /// Whether the journal has been idle long enough to write the sync marker behind its last batch.
+    /// Whether the journal has been idle long enough to write its sync marker.
     private let isIdle: Bool
 
     init(_ disk: SimulatedDisk, _ random: RandomSource, isIdle: Bool = false) {
@@ -49,12 +51,12 @@ struct DamageChooser {
         elements.isEmpty ? nil : elements[Int(random.below(UInt64(elements.count)))]
     }
 
-    /// Picks a segment and one of its batches. On an idle node this is sometimes the last batch with data, because that
+    /// Picks a segment and one of its batches. On an idle node this is sometimes the last batch, because that
     /// batch was acknowledged last and its damage resembles a torn write.
     private mutating func pickBatch() -> (segment: JournalMap.Segment, batch: JournalMap.Batch)? {
         if isIdle, random.chance(1, in: 3), let segment = undamagedSegments.last,
             segment.name == map.segments.last?.name,
-            let batch = segment.batches.last(where: { !$0.isSyncMarker })
+            let batch = segment.batches.last
         {
             return (segment, batch)
         }
@@ -66,8 +68,8 @@ struct DamageChooser {
         range.lowerBound + Int(random.below(UInt64(range.count)))
     }
 
-    /// The damage as a choice, if the node must detect it.
-    private func detectable(_ damagedRange: DamagedRange) -> Choice? {
+    /// The damage as a choice, if the journal promises to detect it.
+    private func withinPromise(_ damagedRange: DamagedRange) -> Choice? {
         guard
             case .detected(let offsets) = map.consequence(
                 of: [damagedRange.range], in: damagedRange.file, isIdle: isIdle)
@@ -87,10 +89,10 @@ struct DamageChooser {
         return DamagedRange(file: file, offset: offset, bytes: [byte])
     }
 
-    /// Flips a bit, or fills the surrounding sector with garbage.
+    /// Flips a bit, or fills the surrounding sector or block with garbage or zeros.
     private mutating func rot() -> Choice? {
         switch random.below(16) {
-        case 0 where map.hasIdentity: return detectable(flip(JournalMap.identity, 0..<32))
+        case 0 where map.hasIdentity: return withinPromise(flip(JournalMap.identity, 0..<32))
         case 3, 4:
             // A start reads the snapshot only if no newer one exists by then.
             let snapshots = disk.durableNames.all.filter { $0.hasSuffix(".snap") }
@@ -99,16 +101,16 @@ struct DamageChooser {
             return Choice(ranges: [flipped], offsets: [file: [flipped.offset]])
         case 1, 2:
             guard let segment = pick(undamagedSegments) else { return nil }
-            return detectable(flip(segment.name, 0..<JournalMap.headerBytes))
+            return withinPromise(flip(segment.name, 0..<JournalMap.headerBytes))
         default:
             guard let (segment, batch) = pickBatch() else { return nil }
-            guard random.chance(1, in: 3) else { return detectable(flip(segment.name, batch.range)) }
-            let size = PendingWrite.sectorBytes
+            guard random.chance(2, in: 3) else { return withinPromise(flip(segment.name, batch.range)) }
+            let size = random.chance(1, in: 2) ? PendingWrite.sectorBytes : Self.blockBytes
             let start = pick(in: batch.range) / size * size
             let isGarbage = random.chance(1, in: 2)
             let count = min(size, segment.size - start)
             let bytes = (0..<count).map { _ in isGarbage ? UInt8(truncatingIfNeeded: random.next()) : 0 }
-            return detectable(DamagedRange(file: segment.name, offset: start, bytes: bytes))
+            return withinPromise(DamagedRange(file: segment.name, offset: start, bytes: bytes))
         }
     }
 
@@ -135,7 +137,7 @@ struct DamageChooser {
             range = range.clamped(to: sector..<sector + PendingWrite.sectorBytes)
         }
         let zeros = [UInt8](repeating: 0, count: range.count)
-        return detectable(DamagedRange(file: segment.name, offset: range.lowerBound, bytes: zeros))
+        return withinPromise(DamagedRange(file: segment.name, offset: range.lowerBound, bytes: zeros))
     }
 
     /// A batch is missing at its offset and was written elsewhere.
@@ -153,11 +155,12 @@ struct DamageChooser {
         let zeros = [UInt8](repeating: 0, count: bytes.count)
         guard segment.name == target.name else {
             guard
-                var choice = detectable(DamagedRange(file: segment.name, offset: batch.range.lowerBound, bytes: zeros))
+                var choice = withinPromise(
+                    DamagedRange(file: segment.name, offset: batch.range.lowerBound, bytes: zeros))
             else { return nil }
             choice.ranges.append(DamagedRange(file: target.name, offset: start, bytes: bytes))
             switch map.consequence(of: [overwritten], in: target.name) {
-            case .undetectable: return nil
+            case .outsidePromise: return nil
             // The journal may detect it later, when it writes up to this offset.
             case .harmless: choice.offsets[target.name] = [start]
             case .detected(let offsets): choice.offsets[target.name] = offsets + [start]

@@ -8,10 +8,8 @@ package import LeaseholdJournal
 /// 1. Damage that destroys acknowledged data (bit rot, lost and misdirected writes, a wiped directory) hits only nodes
 ///    outside a fixed majority. No node repairs another's journal, so a damaged node stays down, and the majority must
 ///    be enough.
-/// 2. Damage is only placed where the node must detect it. Damage to the last batch of a journal looks like a torn
-///    write that was never acknowledged, and no journal can tell them apart. After some idle milliseconds the journal
-///    writes a sync marker behind its last batch, and from then on damage there must be detected too. The same rule
-///    protects the name of the last segment.
+/// 2. Damage is placed wherever the manual promises that it is detected: anywhere in an idle journal, and under load
+///    anywhere before the last batch. The name of the last segment is never damaged.
 /// 3. Damage that destroys nothing may hit any node: zeros behind the last batch, and files that a restart ignores.
 ///
 /// A lost or misdirected write is recorded only when later data is durable. Before that, nobody could detect it, and a

@@ -10,8 +10,6 @@ struct JournalMap {
     struct Batch {
         var range: Range<Int>
         var number: UInt64
-        /// Whether it is a sync marker without entries.
-        var isSyncMarker: Bool
         var header: Range<Int> { range.lowerBound..<range.lowerBound + 96 }
     }
 
@@ -22,7 +20,7 @@ struct JournalMap {
         var firstBatch: UInt64
         var batches: [Batch]
         /// The end of the last batch.
-        var end: Int { batches.last?.range.upperBound ?? JournalMap.headerBytes }
+        var end: Int { batches.last?.range.upperBound ?? JournalMap.firstBatchOffset }
     }
 
     /// The effect of damage.
@@ -31,12 +29,12 @@ struct JournalMap {
         case harmless
         /// The next start that reads it is refused, and the error names one of these offsets.
         case detected([Int])
-        /// Acknowledged data would be lost without notice: the last batch is damaged and nothing behind it proves that
-        /// it was complete. No journal can detect this.
-        case undetectable
+        /// The journal promises nothing: it is being written, and the damage reaches its last batch.
+        case outsidePromise
     }
 
     static let headerBytes = 128
+    static let firstBatchOffset = 224
     static let identity = "identity"
 
     /// All segments in the order of their batches.
@@ -59,10 +57,7 @@ struct JournalMap {
                     unsafe CRC32C.checksum(contents.span.bytes.extracting(start + 96..<start + batch.totalCount))
                         == batch.payloadChecksum
                 else { break }
-                segment.batches.append(
-                    Batch(
-                        range: start..<start + batch.totalCount, number: batch.number,
-                        isSyncMarker: batch.flags.contains(.syncMarker)))
+                segment.batches.append(Batch(range: start..<start + batch.totalCount, number: batch.number))
             }
             segments.append(segment)
         }
@@ -71,8 +66,8 @@ struct JournalMap {
 
     /// The effect of damage to these ranges of one file. A restart ignores temporary files.
     ///
-    /// - Parameter isIdle: Whether the journal had time to write the sync marker behind its last batch. If the marker
-    ///   is missing nevertheless, the damage still counts as detectable, because the journal promises the marker.
+    /// - Parameter isIdle: Whether the journal has been idle. It then promises to detect damage to any batch. The sync
+    ///   marker is how it keeps that promise, so this map never looks at the marker.
     func consequence(of ranges: [Range<Int>], in file: String, isIdle: Bool = false) -> Consequence {
         if file == Self.identity { return ranges.contains { $0.lowerBound < 32 } ? .detected([0]) : .harmless }
         guard let index = segments.firstIndex(where: { $0.name == file }) else { return .harmless }
@@ -80,15 +75,13 @@ struct JournalMap {
         if ranges.contains(where: { $0.lowerBound < Self.headerBytes }) { return .detected([0]) }
         let hit = segment.batches.filter { batch in ranges.contains { $0.overlaps(batch.range) } }
         guard let first = hit.first else { return .harmless }
-        // A later segment proves that every batch of this one was complete. In the last segment, only a whole header
-        // behind the batch proves it.
-        let isProved =
-            index < segments.count - 1
-            || segment.batches.contains { batch in
-                batch.number > first.number && !ranges.contains { $0.overlaps(batch.header) }
-            }
-            || isIdle && !first.isSyncMarker && first.number == segment.batches.last?.number
+        // Under load, the promise covers only damage that a later segment or the start of a later batch follows.
+        let hasLaterSegment = index < segments.count - 1
+        let hasLaterBatch = segment.batches.contains { batch in
+            batch.number > first.number && !ranges.contains { $0.overlaps(batch.header) }
+        }
+        guard isIdle || hasLaterSegment || hasLaterBatch else { return .outsidePromise }
         // Recovery may report either of two damaged batches first.
-        return isProved ? .detected(hit.map(\.range.lowerBound)) : .undetectable
+        return .detected(hit.map(\.range.lowerBound))
     }
 }

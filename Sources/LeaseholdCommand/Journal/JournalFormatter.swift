@@ -7,12 +7,13 @@ internal import Raft
 /// Formats the content of a journal.
 package enum JournalFormatter {
     /// The fields of a segment, without its batches.
-    static func segment(_ name: String, _ header: SegmentHeader, size: Int) -> [JSON.Member] {
+    static func segment(_ name: String, _ header: SegmentHeader, size: Int, marker: BatchHeader?) -> [JSON.Member] {
         [
             ("kind", .string("segment")), ("file", .string(name)), ("bytes", .number(size)),
             ("first_index", .number(header.firstIndex.rawValue)), ("first_batch", .number(header.firstBatch)),
             ("term", .number(header.term.rawValue)),
             ("voted_for", .nullable(header.votedFor.map { .number($0.rawValue) })),
+            ("synced_batch", .nullable(marker.map { .number($0.number) })),
         ]
     }
 
@@ -22,8 +23,6 @@ package enum JournalFormatter {
             ("kind", .string("batch")), ("number", .number(header.number)), ("offset", .number(offset)),
             ("bytes", .number(header.payloadCount)), ("last", .number(header.lastIndex.rawValue)),
             ("last_term", .number(header.lastTerm.rawValue)), ("commit", .number(header.commitIndex.rawValue)),
-            ("sync_marker", .bool(header.flags.contains(.syncMarker))),
-            ("clean_stop", .bool(header.flags.contains(.cleanShutdown))),
         ]
     }
 

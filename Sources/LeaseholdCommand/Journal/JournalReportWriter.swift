@@ -32,20 +32,19 @@ package struct JournalReportWriter: Sendable {
     /// Appends an item. `payload` is that of an entry.
     package mutating func write(_ item: JournalInspector.Item, payload: [UInt8] = []) {
         switch item {
-        case .segment(let name, let header, let size):
+        case .segment(let name, let header, let size, let marker):
             close(.segment)
-            let members = JournalFormatter.segment(name, header, size: size)
+            let members = JournalFormatter.segment(name, header, size: size, marker: marker)
+            let synced = marker.map { ", synced up to batch \($0.number)" } ?? ""
             open(members, into: "batches", isFirst: segments == 0) {
-                "\(name): \(size) bytes, from index \(header.firstIndex), batch \(header.firstBatch)\n"
+                "\(name): \(size) bytes, from index \(header.firstIndex), batch \(header.firstBatch)\(synced)\n"
             }
             (isInSegment, segments, batches) = (true, segments + 1, 0)
         case .batch(let header, let offset):
             close(.batch)
             open(JournalFormatter.batch(header, offset: offset), into: "records", isFirst: batches == 0) {
                 "  batch \(header.number) at offset \(offset): \(header.payloadCount) bytes, last \(header.lastIndex) "
-                    + "of term \(header.lastTerm), commit \(header.commitIndex)"
-                    + (header.flags.contains(.syncMarker) ? ", sync marker" : "")
-                    + (header.flags.contains(.cleanShutdown) ? ", clean stop\n" : "\n")
+                    + "of term \(header.lastTerm), commit \(header.commitIndex)\n"
             }
             (isInBatch, batches, records) = (true, batches + 1, 0)
         case .record(let record):

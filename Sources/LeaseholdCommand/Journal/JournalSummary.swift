@@ -42,8 +42,9 @@ package struct JournalSummary: Sendable {
     /// Adds an item. Throws if the disk cannot be read.
     package mutating func record(_ item: JournalInspector.Item) throws(JournalError) {
         switch item {
-        case .segment(_, let header, _):
+        case .segment(_, let header, _, let marker):
             segments += 1
+            commit = max(commit, marker?.commitIndex ?? .zero)
             cluster = header.identity.cluster == .uninitialized ? cluster : header.identity.cluster
             term = max(term, header.term)
             if term == header.term { votedFor = header.votedFor ?? votedFor }

@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// The header of a batch.
+/// The header of a batch, or the sync marker of a segment.
 ///
 ///      0        4          8        9            10      12
 ///      | magic  | checksum | format | length / 8 | flags | group |
@@ -19,8 +19,8 @@ package struct BatchHeader: Hashable, Sendable {
         package let rawValue: UInt16
         /// Creates flags from their bits.
         package init(rawValue: UInt16) { self.rawValue = rawValue }
-        /// A sync marker: a header without records, written when no batch follows. It proves that the batch before it
-        /// was durable, so that damage to that batch is not mistaken for a torn write.
+        /// A sync marker. It proves that the batch with its number was durable, so that damage to that batch is not
+        /// mistaken for a torn write.
         package static let syncMarker = Flags(rawValue: 1)
         /// A sync marker at the end of a clean shutdown.
         package static let cleanShutdown = Flags(rawValue: 2)

@@ -9,10 +9,14 @@ import LeaseholdBase
 ///     DIR/journal/recovery.tmp                  a copy that recovery makes; ignored at startup
 ///     DIR/journal/<16 hex digits>.snap          a snapshot: see ``SnapshotFileFormat``
 ///
-/// A segment consists of a ``SegmentHeader``, consecutive batches, and zeros up to the end of the file:
+/// A segment consists of a ``SegmentHeader``, a sync marker, consecutive batches, and zeros up to the end of the file:
 ///
-///     0                128                                                                    size
-///     | segment header | batch | batch | batch | sync marker | 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 |
+///     0                128           224                                                      size
+///     | segment header | sync marker | batch | batch | batch | 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 |
+///
+/// The sync marker is a ``BatchHeader`` with the number of a batch that was already durable when the marker was written.
+/// It is overwritten in place, and ignored if it is invalid. It shares its sector with the segment header. So a damaged
+/// block either spares the marker, or destroys the header too, which recovery always reports.
 ///
 /// A batch consists of a ``BatchHeader``, records, and zeros up to a multiple of eight bytes. The payload length and
 /// checksum include the zeros.
@@ -20,7 +24,7 @@ import LeaseholdBase
 ///     0              96
 ///     | batch header | record | record | … | 0…7 zeros |
 ///
-/// A sync marker is a batch without records. The format of a record:
+/// The format of a record:
 ///
 ///     0     1      4             8
 ///     | kind| zero | body length | body … |
@@ -28,12 +32,16 @@ import LeaseholdBase
 /// All numbers are little-endian, and all checksums are CRC-32C. See ``RecordKind`` for the kinds. Readers skip unknown
 /// kinds from 128 on, and reject all other unknown kinds.
 enum JournalFormat {
-    /// The format version that this build writes and reads. Version 1 was never released.
-    static let version: UInt8 = 2
+    /// The format version that this build writes and reads. Versions 1 and 2 were never released.
+    static let version: UInt8 = 3
     /// The size of a segment header in bytes.
     static let segmentHeaderBytes = 128
     /// The size of a batch header, and of a sync marker, in bytes.
     static let batchHeaderBytes = 96
+    /// The offset of the sync marker in a segment.
+    static let syncMarkerOffset = segmentHeaderBytes
+    /// The offset of the first batch in a segment.
+    static let firstBatchOffset = syncMarkerOffset + batchHeaderBytes
     /// The size of a record's header in bytes.
     static let recordHeaderBytes = 8
     /// The alignment of batches in bytes.

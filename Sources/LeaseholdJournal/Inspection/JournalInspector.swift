@@ -11,7 +11,7 @@ package struct JournalInspector: Sendable {
     /// An element of the journal, in its order on disk.
     package enum Item: Sendable {
         /// The start of a segment.
-        case segment(name: String, SegmentHeader, size: Int)
+        case segment(name: String, SegmentHeader, size: Int, syncMarker: BatchHeader?)
         /// A batch of the segment.
         case batch(BatchHeader, offset: Int)
         /// A record of the batch. Use ``JournalInspector/payload(at:)`` to read the payload of an entry before the next
@@ -78,8 +78,8 @@ package struct JournalInspector: Sendable {
                     pending.append(error)
                 }
             }
-            return .segment(
-                name: cursors[segmentIndex].name, cursors[segmentIndex].header, size: cursors[segmentIndex].size)
+            let cursor = cursors[segmentIndex]
+            return .segment(name: cursor.name, cursor.header, size: cursor.size, syncMarker: cursor.syncMarker)
         }
         if let record = nextRecord() { return .record(record) }
         if let error = pendingBatchError {

@@ -3,15 +3,15 @@ package import LeaseholdBase
 extension Journal {
     /// Recovers the journal of a data directory. Passes its contents to the visitor, in order.
     ///
-    /// Each segment is read to the end of the file. A damaged batch before another batch of the same segment is
-    /// corruption, as is anything inconsistent with earlier data. Recovery then changes nothing, and the error contains
-    /// the file and the offset (trap 41). A damaged batch at the end of the last segment is a torn write. It was never
-    /// acknowledged, so it is truncated.
+    /// Each segment is read to the end of the file. A damaged batch is corruption if another batch follows it, or if the
+    /// sync marker covers it. So is anything inconsistent with earlier data. Recovery then changes nothing, and the error
+    /// contains the file and the offset (trap 41). Any other damaged batch is taken for a torn write, which was never
+    /// acknowledged. Recovery truncates it, and sets ``Journal/tornTail``.
     ///
     /// After an unclean shutdown, the data that was read may exist only in the cache of the kernel, and another sync
     /// would not help (trap 42). Recovery therefore copies the valid batches of the last segment to a new file, syncs
     /// it, and renames it over the old one. A crash leaves either the old or the new file. After a clean shutdown, only
-    /// the final sync marker is written and synced again, unless an uninstalled snapshot has to be removed.
+    /// the sync marker is written and synced again, unless an uninstalled snapshot has to be removed.
     ///
     /// If segments were removed, recovery starts from the latest installed snapshot. If that is damaged, it uses an
     /// older one that the log still continues, and sets ``Journal/snapshotWarning``.
@@ -75,7 +75,8 @@ extension Journal {
         for file in names.temporary { try disk.journalRemove(file) }
         // Initialization may have been interrupted between the rename of the identity file and the sync of its name.
         try disk.journalSyncDirectory("")
-        try rewriteLastSegment(&segments[last], isClean: keepsLastSegment, configuration, on: &disk)
+        let marker = state.encodeSyncMarker(segmentID: segments[last].header.segmentID)
+        try rewriteLastSegment(&segments[last], marker: marker, isClean: keepsLastSegment, configuration, on: &disk)
         // Only now is the record durable that makes the older snapshots obsolete (trap 37).
         for file in files.leftovers {
             state.marks.hit(.staleSnapshotRemoved)
@@ -83,6 +84,7 @@ extension Journal {
         }
         var journal = Journal(state, segments, configuration, seed: seed)
         journal.snapshotWarning = files.warning
+        if !isClear { journal.tornTail = (segments[last].name, segments[last].end) }
         return journal
     }
 
@@ -99,34 +101,32 @@ extension Journal {
                 try state.applyBatch(batch, cursor.payload, offset: offset, segment: index, in: cursor.name, &visitor)
             case .end(let isClear):
                 if let gap = cursor.missingBatchError(before: next) { throw gap }
+                state.endSegment(cursor, &visitor)
                 return isClear
             }
         }
     }
 
-    /// Makes the valid batches of the last segment durable, followed by zeros only.
+    /// Makes the valid batches of the last segment durable, with their sync marker. Only zeros follow them.
     private static func rewriteLastSegment(
-        _ segment: inout JournalSegment, isClean: Bool, _ configuration: JournalConfiguration, on disk: inout some Disk
+        _ segment: inout JournalSegment, marker: [UInt8], isClean: Bool, _ configuration: JournalConfiguration,
+        on disk: inout some Disk
     ) throws(JournalError) {
-        var piece: [UInt8] = []
         if isClean {
-            // Everything before the final marker was durable when the marker was written. Only the marker itself may
-            // not be.
-            let start = segment.end - JournalFormat.batchHeaderBytes
-            try disk.journalRead(segment.name, at: start, count: JournalFormat.batchHeaderBytes, into: &piece)
-            try unsafe disk.journalWrite(segment.name, at: start, piece.span.bytes)
+            // All batches were durable when the marker was written. Only the marker itself may not be.
+            try unsafe disk.journalWrite(segment.name, at: JournalFormat.syncMarkerOffset, marker.span.bytes)
             try disk.journalSync(segment.name)
             try disk.journalSyncDirectory(SegmentName.directory)
             return
         }
         let copy = SegmentName.recovery
-        var size = configuration.segmentBytes(holding: segment.end - JournalFormat.segmentHeaderBytes)
-        do throws(JournalError) { try writeCopy(copy, of: segment, size: size, on: &disk) } catch {
+        var size = configuration.segmentBytes(holding: segment.end - JournalFormat.firstBatchOffset)
+        do throws(JournalError) { try writeCopy(copy, of: segment, marker: marker, size: size, on: &disk) } catch {
             guard case .disk(let failure, _, _) = error, failure.reason == .outOfSpace else { throw error }
             // A full disk must not keep a node from starting and voting. Without a free inode, there is no copy.
             try? disk.journalRemove(copy)
             size = min(size, JournalFormat.aligned(segment.end + minFreeSegmentBytes))
-            try writeCopy(copy, of: segment, size: size, on: &disk)
+            try writeCopy(copy, of: segment, marker: marker, size: size, on: &disk)
         }
         #if PLANTED_BUGS
         if planted(.tailCopiedToNewSegment), try segment.moveToNewName(copy, size: size, on: &disk) { return }
@@ -141,7 +141,7 @@ extension Journal {
 
     /// Copies the valid batches of a segment to a new file, and makes it durable.
     private static func writeCopy(
-        _ copy: String, of segment: JournalSegment, size: Int, on disk: inout some Disk
+        _ copy: String, of segment: JournalSegment, marker: [UInt8], size: Int, on disk: inout some Disk
     ) throws(JournalError) {
         var piece: [UInt8] = []
         try disk.journalCreate(copy)
@@ -153,6 +153,10 @@ extension Journal {
             guard piece.count == count else {
                 throw .corrupt(
                     file: segment.name, offset: offset, reason: "the file was truncated while it was being read")
+            }
+            // The copy gets its name only after its sync, so its marker can already cover all its batches.
+            if offset == 0 {
+                piece.replaceSubrange(JournalFormat.syncMarkerOffset..<JournalFormat.firstBatchOffset, with: marker)
             }
             try unsafe disk.journalWrite(copy, at: offset, piece.span.bytes)
             offset += count
@@ -173,8 +177,6 @@ extension Journal {
         self.batchIndex = state.batchIndex
         self.durableLastIndex = state.log.lastIndex
         self.isCleanShutdown = state.isCleanShutdown
-        // If the last batch has no sync marker, write one soon.
-        self.syncMarkerDue = state.hasSyncMarker || state.lastBatch == 0 ? .never : .zero
         self.random = RandomSource(seed: seed)
         self.marks = state.marks
         self.olderBytes = segments.dropLast().reduce(0) { $0 + $1.size }

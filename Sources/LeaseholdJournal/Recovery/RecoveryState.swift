@@ -9,10 +9,8 @@ struct RecoveryState {
     var batchIndex = BatchIndex()
     /// The number of the last batch.
     var lastBatch: UInt64 = 0
-    /// Whether the last batch is the marker of a clean shutdown.
+    /// Whether no batch has followed the marker of a clean shutdown.
     var isCleanShutdown = false
-    /// Whether the last batch is a sync marker.
-    var hasSyncMarker = false
     /// The snapshot at the start of the log. Its entries are not passed to the visitor.
     var baseSnapshot: DurableSnapshot?
     /// Whether the first batches may be missing because a snapshot covers them.
@@ -114,18 +112,36 @@ struct RecoveryState {
             throw corrupt("the header and the records have different last entries")
         }
         (log.lastIndex, log.lastTerm) = (terms.lastIndex, terms.lastTerm)
-        if batch.commitIndex > log.commitIndex {
-            log.commitIndex = batch.commitIndex
-            let commit = min(batch.commitIndex, log.lastIndex)
-            if commit > baseIndex, !startsAfterGap, !conflictsWithSnapshot { visitor.visitCommitIndex(commit) }
-        }
+        applyCommitIndex(batch.commitIndex, &visitor)
         if log.lastIndex > baseIndex { bytesSinceSnapshot += batch.totalCount }
         batchIndex.add(
             segment: segment, offset: offset, firstIndex: lowest ?? log.lastIndex.next, truncates: truncates,
             spacing: spacing)
         lastBatch = batch.number
-        isCleanShutdown = batch.flags.contains(.cleanShutdown)
-        hasSyncMarker = batch.flags.contains(.syncMarker)
+    }
+
+    /// Applies the sync marker of a segment that is completely read. The marker is outdated if a batch has followed it.
+    mutating func endSegment(_ cursor: SegmentCursor, _ visitor: inout some JournalVisitor) {
+        isCleanShutdown = false
+        guard let marker = cursor.syncMarker, marker.number == lastBatch else { return }
+        isCleanShutdown = marker.flags.contains(.cleanShutdown)
+        applyCommitIndex(marker.commitIndex, &visitor)
+    }
+
+    /// Returns the bytes of a sync marker for all batches that were read.
+    func encodeSyncMarker(segmentID: UInt64) -> [UInt8] {
+        var buffer = BatchBuffer()
+        buffer.reset(to: log)
+        let flags: BatchHeader.Flags = isCleanShutdown ? [.syncMarker, .cleanShutdown] : .syncMarker
+        buffer.finalize(flags, identity: identity, segment: segmentID, number: lastBatch)
+        return Array(buffer.bytes[BatchBuffer.batchStart...])
+    }
+
+    private mutating func applyCommitIndex(_ index: LogIndex, _ visitor: inout some JournalVisitor) {
+        guard index > log.commitIndex else { return }
+        log.commitIndex = index
+        let commit = min(index, log.lastIndex)
+        if commit > baseIndex, !startsAfterGap, !conflictsWithSnapshot { visitor.visitCommitIndex(commit) }
     }
 
     /// Whether the log has another entry at the last index of the snapshot. Its entries do not continue the snapshot

@@ -6,8 +6,10 @@ struct SegmentCursor: Sendable {
     /// The size of the file.
     let size: Int
     let header: SegmentHeader
+    /// Nil if no sync marker was written yet, or if it is torn or damaged.
+    private(set) var syncMarker: BatchHeader?
     /// The offset and number of the next batch.
-    private(set) var offset = JournalFormat.segmentHeaderBytes
+    private(set) var offset = JournalFormat.firstBatchOffset
     private(set) var number: UInt64
 
     private var window: [UInt8] = []
@@ -24,12 +26,12 @@ struct SegmentCursor: Sendable {
         case end(isClear: Bool)
     }
 
-    /// Reads the header of a segment.
+    /// Reads the header and the sync marker of a segment.
     init(_ name: String, on disk: inout some Disk) throws(JournalError) {
         self.name = name
         size = try disk.journalSize(name)
         var bytes: [UInt8] = []
-        try disk.journalRead(name, at: 0, count: JournalFormat.segmentHeaderBytes, into: &bytes)
+        try disk.journalRead(name, at: 0, count: JournalFormat.firstBatchOffset, into: &bytes)
         switch unsafe SegmentHeader.read(bytes.span.bytes) {
         case .header(let header):
             self.header = header
@@ -40,6 +42,14 @@ struct SegmentCursor: Sendable {
         }
         guard SegmentName.isValid(name, for: header) else {
             throw .corrupt(file: name, offset: 0, reason: "the header does not match the name")
+        }
+        // A segment has its full size before it gets its name.
+        guard bytes.count == JournalFormat.firstBatchOffset else { throw corrupt("the file is truncated", at: 0) }
+        let markerRange = JournalFormat.syncMarkerOffset..<JournalFormat.firstBatchOffset
+        if case .header(let marker) = unsafe BatchHeader.read(bytes.span.bytes.extracting(markerRange)),
+            marker.flags.contains(.syncMarker), marker.segmentID == header.segmentID
+        {
+            syncMarker = marker
         }
     }
 
@@ -58,9 +68,18 @@ struct SegmentCursor: Sendable {
 
     /// Returns the next batch, or the end.
     ///
-    /// A damaged batch is corruption if a later batch of the same segment follows, because each batch is only started
-    /// after the previous one is durable. Nothing is truncated in that case (trap 41).
+    /// A damaged batch is corruption if it was durable. The sync marker can prove that. So can a later batch of the same
+    /// segment, because each batch is only started after the previous one is durable. Nothing is truncated in that case
+    /// (trap 41).
     mutating func next(on disk: inout some Disk) throws(JournalError) -> Step {
+        let step = try readBatch(on: &disk)
+        if case .end = step, let synced = syncMarker?.number, synced >= number {
+            throw corrupt("batch \(number) is damaged or missing: all batches up to \(synced) had been synced")
+        }
+        return step
+    }
+
+    private mutating func readBatch(on disk: inout some Disk) throws(JournalError) -> Step {
         guard offset + JournalFormat.batchHeaderBytes <= size else {
             return .end(isClear: try hasOnlyZeros(from: offset, on: &disk))
         }

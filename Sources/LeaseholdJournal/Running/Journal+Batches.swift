@@ -65,10 +65,7 @@ extension Journal {
         #if PLANTED_BUGS
         if planted(.noSyncMarker) { syncMarkerDue = .never }
         #endif
-        if syncMarkerDue <= now, stage == .idle, pending.isEmpty {
-            syncMarkerDue = .never
-            if hasRoomForSyncMarker { writeSyncMarker([.syncMarker], into: &effects) }
-        }
+        if syncMarkerDue <= now, stage == .idle, pending.isEmpty { writeSyncMarker([.syncMarker], into: &effects) }
     }
 
     /// Writes the pending records and the marker of a clean shutdown, which makes the next start faster. Nothing can be
@@ -84,17 +81,11 @@ extension Journal {
         guard stage == .idle else { return }
         if !pending.isEmpty {
             submit(now: now, into: &effects)
-        } else if isCleanShutdown || !hasRoomForSyncMarker {
+        } else if isCleanShutdown {
             isStopped = true
         } else {
             writeSyncMarker([.syncMarker, .cleanShutdown], into: &effects)
         }
-    }
-
-    /// Every batch leaves space for two sync markers: one for idle times, and one for a shutdown after that.
-    private var hasRoomForSyncMarker: Bool {
-        let current = segments[segments.count - 1]
-        return current.end + JournalFormat.batchHeaderBytes <= current.size
     }
 
     /// Stops the journal after a failed write, sync or rename. Nothing is ever retried (traps 42, 43).
@@ -131,13 +122,13 @@ extension Journal {
     private mutating func writeSyncMarker(_ flags: BatchHeader.Flags, into effects: inout [DiskEffect]) {
         marks.hit(flags.contains(.cleanShutdown) ? .cleanShutdownWritten : .syncMarkerWritten)
         beginBatch(flags: flags)
-        writeBatch(into: &effects)
+        writeInFlight(number: lastSyncedBatch, at: JournalFormat.syncMarkerOffset, into: &effects)
     }
 
     /// Writes the batch in flight, and starts a new segment if the current one is full.
     private mutating func writeBatchOrRollOver(now: MonotonicTime, into effects: inout [DiskEffect]) {
         let current = segments[segments.count - 1]
-        if current.end + inFlight.totalCount + 2 * JournalFormat.batchHeaderBytes <= current.size {
+        if current.end + inFlight.totalCount <= current.size {
             writeBatch(into: &effects)
         } else {
             stage = .awaitingSegment
@@ -146,12 +137,15 @@ extension Journal {
     }
 
     private mutating func writeBatch(into effects: inout [DiskEffect]) {
+        writeInFlight(number: lastSyncedBatch + 1, at: segments[segments.count - 1].end, into: &effects)
+    }
+
+    /// Writes the batch or the sync marker in flight to the current segment, and syncs it.
+    private mutating func writeInFlight(number: UInt64, at offset: Int, into effects: inout [DiskEffect]) {
         let last = segments.count - 1
-        let end = segments[last].end
-        inFlight.finalize(
-            inFlightFlags, identity: identity, segment: segments[last].header.segmentID, number: lastSyncedBatch + 1)
+        inFlight.finalize(inFlightFlags, identity: identity, segment: segments[last].header.segmentID, number: number)
         let range = BatchBuffer.batchStart..<inFlight.bytes.count
-        precondition(end + range.count <= segments[last].size, "the batch does not fit into the segment")
+        precondition(offset + range.count <= segments[last].size, "the batch does not fit into the segment")
         stage = .writingBatch
         let file: FileID
         if let open = segments[last].file {
@@ -161,7 +155,7 @@ extension Journal {
             segments[last].file = file
             pendingIO.insert(emit(.open(file, name: segments[last].name), into: &effects))
         }
-        pendingIO.insert(emit(.write(file, offset: end, bytes: range), into: &effects))
+        pendingIO.insert(emit(.write(file, offset: offset, bytes: range), into: &effects))
         pendingIO.insert(emit(.sync(file), into: &effects))
     }
 
@@ -190,8 +184,18 @@ extension Journal {
             startSegment(header, file, size: size, name: name, into: &effects)
             writeBatch(into: &effects)
             return nil
-        case .writingBatch: return completeBatch(now: now, into: &effects)
+        case .writingBatch:
+            if inFlightFlags.contains(.syncMarker) { return completeSyncMarker(now: now, into: &effects) }
+            return completeBatch(now: now, into: &effects)
         }
+    }
+
+    /// Handles a sync marker that has become durable.
+    private mutating func completeSyncMarker(now: MonotonicTime, into effects: inout [DiskEffect]) -> JournalProgress? {
+        stage = .idle
+        isCleanShutdown = inFlightFlags.contains(.cleanShutdown)
+        if isStopping { continueStopping(now: now, into: &effects) }
+        return isStopped ? .stopped : nil
     }
 
     /// Handles a batch that has become durable.
@@ -210,18 +214,11 @@ extension Journal {
         appendedBytes += inFlight.totalCount
         if let install = inFlight.snapshotInstall { completeInstall(install, into: &effects) }
         removeNextSegment(into: &effects)
-        let (wasSyncMarker, issuedIn) = (inFlightFlags.contains(.syncMarker), inFlight.issuedIn)
-        if inFlightFlags.contains(.cleanShutdown) {
-            isCleanShutdown = true
-            isStopped = true
-            return .stopped
-        }
-        if !wasSyncMarker {
-            flushed = inFlight.lastRequest
-            syncMarkerDue = now + configuration.syncMarkerDelay
-            pacePreallocation(now: now, into: &effects)
-        }
+        flushed = inFlight.lastRequest
+        let progress = JournalProgress.persisted(through: flushed, issuedIn: inFlight.issuedIn)
+        syncMarkerDue = now + configuration.syncMarkerDelay
+        pacePreallocation(now: now, into: &effects)
         if isStopping { continueStopping(now: now, into: &effects) }
-        return wasSyncMarker ? nil : .persisted(through: flushed, issuedIn: issuedIn)
+        return progress
     }
 }

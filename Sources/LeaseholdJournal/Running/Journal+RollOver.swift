@@ -56,7 +56,7 @@ extension Journal {
         if segments[old].isEmpty { segments.removeLast() } else { olderBytes += segments[old].size }
         segments.append(
             JournalSegment(
-                name: name, header: header, size: size, end: JournalFormat.segmentHeaderBytes, file: file))
+                name: name, header: header, size: size, end: JournalFormat.firstBatchOffset, file: file))
     }
 
     /// The size of the next segment. It is larger if a large batch is waiting.

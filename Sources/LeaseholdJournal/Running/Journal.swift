@@ -65,13 +65,15 @@ package struct Journal: Sendable {
     var isSpaceCheckRequested = false
     /// When to write a sync marker, or never if the last batch has one or another batch follows.
     var syncMarkerDue: MonotonicTime = .never
-    /// Whether the last batch is the marker of a clean shutdown.
+    /// Whether no batch has followed the marker of a clean shutdown.
     var isCleanShutdown: Bool
     var isStopping = false
     /// The latest installed snapshot. The log may start after its last entry.
     package internal(set) var snapshot: DurableSnapshot?
     /// Why recovery started from an older snapshot than the latest, if it did.
     package internal(set) var snapshotWarning: JournalError?
+    /// Where recovery has cut off nonzero bytes after the last intact batch, if it has.
+    package internal(set) var tornTail: (file: String, offset: Int)?
     /// The install record of the latest snapshot.
     var latestInstall: SnapshotInstall?
     /// A durable snapshot whose install record is not durable yet.
@@ -127,7 +129,7 @@ package struct Journal: Sendable {
         case renaming(SegmentHeader, FileID, size: Int, name: String)
         /// The sync of the directory.
         case syncingDirectory(SegmentHeader, FileID, size: Int, name: String)
-        /// The write and sync of the batch.
+        /// The write and sync of the batch, or of a sync marker.
         case writingBatch
     }
 

@@ -13,5 +13,5 @@ package struct JournalSegment: Hashable, Sendable {
     /// The file, if it is open.
     var file: FileID?
     /// Whether the segment contains no batch. This happens if a crash came before the first one.
-    var isEmpty: Bool { end == JournalFormat.segmentHeaderBytes }
+    var isEmpty: Bool { end == JournalFormat.firstBatchOffset }
 }

@@ -74,6 +74,12 @@ extension Replica {
         if let warning = journal.snapshotWarning {
             log(.warning, warning.code, "\(warning); an older snapshot and the log after it are intact")
         }
+        if let tail = journal.tornTail {
+            log(
+                .warning, "journal_truncated",
+                "cut off an incomplete write at offset \(tail.offset) of \(tail.file); "
+                    + "that is normal after a crash or a power loss, otherwise check the disk")
+        }
     }
 
     private init(

@@ -5,10 +5,10 @@ import struct
 
 from harness.wire import crc32c
 
-SEGMENT_HEADER_BYTES = 128
+SYNC_MARKER_OFFSET = 128
+FIRST_BATCH_OFFSET = 224
 BATCH_HEADER_BYTES = 96
 BATCH_MAGIC = b"LHJB"
-SYNC_MARKER = 1
 
 
 class Batch:
@@ -16,7 +16,6 @@ class Batch:
 
     def __init__(self, offset, header):
         self.offset = offset
-        self.flags = struct.unpack_from("<H", header, 10)[0]
         self.number = struct.unpack_from("<Q", header, 24)[0]
         self.last_index = struct.unpack_from("<Q", header, 64)[0]
         self.payload_count, self.payload_checksum = struct.unpack_from("<II", header, 88)
@@ -29,10 +28,6 @@ class Batch:
     def end(self):
         return self.offset + self.length
 
-    @property
-    def is_sync_marker(self):
-        return self.flags & SYNC_MARKER != 0
-
 
 def segments(directory):
     """The paths of all segments in a data directory, sorted by name."""
@@ -43,7 +38,7 @@ def batches(path):
     """All batches of a segment, up to the first bytes that are not a batch. Checks their checksums."""
     found = []
     with open(path, "rb") as file:
-        file.seek(SEGMENT_HEADER_BYTES)
+        file.seek(FIRST_BATCH_OFFSET)
         while True:
             offset = file.tell()
             header = file.read(BATCH_HEADER_BYTES)
@@ -65,6 +60,12 @@ def flip(path, offset, bit=0):
         byte = file.read(1)[0]
         file.seek(offset)
         file.write(bytes([byte ^ 1 << bit]))
+
+
+def overwrite(path, offset, data):
+    with open(path, "r+b") as file:
+        file.seek(offset)
+        file.write(data)
 
 
 def zero_from(path, offset):

@@ -2,6 +2,7 @@
 
 import hashlib
 import os
+import pathlib
 import random
 import re
 
@@ -39,9 +40,8 @@ def test_node_with_an_inverted_bit_names_its_position_and_changes_nothing(stage,
     path = journal_files.segments(node.data)[-1]
     batches = journal_files.batches(path)
     assert len(batches) >= 10, f"{path} has only {len(batches)} batches"
-    # Bytes after the last batch with entries are not covered by an acknowledgement.
-    last = [batch for batch in batches if not batch.is_sync_marker][-1]
-    for offset in [batches[-1].end // 2] + [random.randrange(0, last.offset) for _ in range(10)]:
+    in_batches = [random.randrange(batches[0].offset, batches[-1].end) for _ in range(9)]
+    for offset in [random.randrange(journal_files.SYNC_MARKER_OFFSET), batches[-1].end - 1, *in_batches]:
         bit = random.randrange(8)
         journal_files.flip(path, offset, bit)
         before = fingerprint(node.data)
@@ -60,13 +60,27 @@ def test_node_with_an_inverted_bit_names_its_position_and_changes_nothing(stage,
     leases.check(cluster, "after the bits were restored")
 
 
-@pytest.mark.parametrize("with_entries", [False, True], ids=["sync-marker", "entries"])
+def test_node_with_a_damaged_block_refuses_to_start(stage, leases):
+    node = stopped_cluster(stage, leases, nodes=1).nodes[1]
+    path = pathlib.Path(journal_files.segments(node.data)[-1])
+    intact = path.read_bytes()[: journal_files.batches(path)[-1].end + 4096]
+    for offset in range(0, len(intact.rstrip(b"\0")), 4096):
+        for block in (bytes(4096), random.randbytes(4096)):
+            journal_files.overwrite(path, offset, block)
+            node.start()
+            assert node.exit_within(20) == 65, f"exit status with a damaged block at {offset}"
+        journal_files.overwrite(path, 0, intact)
+
+
 @pytest.mark.parametrize("harm", [journal_files.cut, journal_files.zero_from], ids=["truncated", "zeroed"])
-def test_node_with_an_incomplete_last_batch_starts_and_catches_up(stage, leases, harm, with_entries):
+def test_node_with_an_incomplete_last_batch_starts_and_catches_up(stage, leases, harm):
     cluster = stopped_cluster(stage, leases, nodes=3)
     path = journal_files.segments(cluster.nodes[2].data)[-1]
-    last = [batch for batch in journal_files.batches(path) if not (with_entries and batch.is_sync_marker)][-1]
-    harm(path, last.offset + random.randrange(journal_files.BATCH_HEADER_BYTES + 1 if with_entries else 1, last.length))
+    last = journal_files.batches(path)[-1]
+    # No valid marker covers a batch whose write was torn.
+    journal_files.flip(path, journal_files.SYNC_MARKER_OFFSET)
+    harm(path, last.offset + random.randrange(1, journal_files.BATCH_HEADER_BYTES + 1))
     cluster.start()
     leases.check(cluster, "after the journal of node 2 was damaged")
+    assert f"journal_truncated cut off an incomplete write at offset {last.offset} " in cluster.nodes[2].said()
     cluster.agree()

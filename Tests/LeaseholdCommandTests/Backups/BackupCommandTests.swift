@@ -247,14 +247,14 @@ final class BackupCommandTests: XCTestCase {
         try FileSystem.writeAll(Array(bytes.dropLast(1)), to: scratch("short"))
         try FileSystem.writeAll([UInt8](repeating: 0x61, count: 200), to: scratch("text"))
         var newer = bytes
-        newer[8] = 3
+        newer[8] = 4
         newer.overwrite(uint32: CRC32C.checksum(Array(newer[8..<Int(newer[9]) * 8])), at: 4)
         try FileSystem.writeAll(newer, to: scratch("newer"))
         for (name, code, exit, words) in [
             ("damaged", "corrupt", 65, " is corrupt at offset "),
             ("short", "corrupt", 65, " is corrupt at offset \(bytes.count - 1): the file ends early;"),
             ("text", "corrupt", 65, "the file may not be a backup;"),
-            ("newer", "not_supported", 64, " was written by another version, at offset 0: snapshot format 3, and this"),
+            ("newer", "not_supported", 64, " was written by another version, at offset 0: snapshot format 4, and this"),
             ("missing", "io_error", 74, " does not exist"),
         ] as [(String, String, Int32, String)] {
             let restore = [

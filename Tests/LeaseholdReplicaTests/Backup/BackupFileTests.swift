@@ -80,7 +80,7 @@ final class BackupFileTests: XCTestCase {
 
     func testNewerFormatIsNotReportedAsDamage() throws {
         var newerFile = bytes
-        newerFile[8] = 3
+        newerFile[8] = 4
         let length = Int(newerFile[9]) * 8
         newerFile.overwrite(uint32: CRC32C.checksum(Array(newerFile[8..<length])), at: 4)
         var content = content(of: backup.machine)

@@ -15,8 +15,8 @@ package struct MemberTimer: Hashable, Sendable {
 ///
 ///     | protocols | peer address | client address | progress | sequence u64 | identity | cluster | levels |
 ///     | fault u8 | rolled-back process u64 | committed index u64 | its term u64 |
-///     | count u8 | declared addresses | join request | seen cluster | 6 flags | rival u8 | stop stage u8 |
-///     | newest membership u64 |
+///     | count u8 | declared addresses | join request | seen cluster | mistaken restore | 6 flags | rivals u8 |
+///     | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
 ///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition |
 ///     | count u8 | hints: name, address | count u8 | checkpoints | optional fields |
@@ -30,12 +30,18 @@ package struct NodeReport: Hashable, Sendable {
         case exiting = 2
     }
 
-    /// Whether a declared node belongs to another cluster that has a leader.
-    package enum Rival: UInt8, Sendable {
-        case absent = 0
-        /// That cluster was restored, and has granted nothing.
-        case unused = 1
-        case mayHaveGranted = 2
+    /// The kinds of other clusters that have a leader at the declared names of a restored cluster.
+    ///
+    /// A *relative* is the predecessor of that cluster, or another restore of the same predecessor. Any other cluster is a
+    /// *stranger*. An *unused* cluster was restored, and has granted nothing since.
+    package struct Rivals: OptionSet, Hashable, Sendable {
+        package let rawValue: UInt8
+        package init(rawValue: UInt8) { self.rawValue = rawValue }
+
+        package static let unusedRelative = Rivals(rawValue: 1)
+        package static let usedRelative = Rivals(rawValue: 2)
+        package static let unusedStranger = Rivals(rawValue: 4)
+        package static let usedStranger = Rivals(rawValue: 8)
     }
 
     /// What a restored cluster has done since the restore. The defaults are those of any other cluster.
@@ -89,7 +95,9 @@ package struct NodeReport: Hashable, Sendable {
     package var isReady = false
     package var restore = Restore()
     /// What the sender sees itself. Its leader may not reach that node.
-    package var rival = Rival.absent
+    package var rivals: Rivals = []
+    /// A restore of the sender's cluster that the sender has seen while it had a leader, or uninitialized.
+    package var mistakenRestore = ClusterID.uninitialized
     package var stopStage = StopStage.running
     /// The index of the newest membership in the sender's log, committed or not.
     package var newestMembershipIndex = LogIndex.zero
@@ -105,6 +113,10 @@ package struct NodeReport: Hashable, Sendable {
     package var hints: [AddressHint] = []
     /// Recent digests of the sender's state, the newest last. Empty in the first frame of a connection.
     package var checkpoints: [StateCheckpoint] = []
+
+    /// False in the first frame of a connection, and while the sender has applied no entry. Such a report does not show
+    /// whether its cluster was restored.
+    package var hasState: Bool { !checkpoints.isEmpty }
 
     package init(peerAddress: String, clientAddress: String, process: Incarnation, identity: NodeIdentity) {
         self.peerAddress = peerAddress
@@ -132,9 +144,10 @@ package struct NodeReport: Hashable, Sendable {
         for name in names { bytes.append(shortText: name) }
         bytes.append(cluster: joinRequest)
         bytes.append(cluster: seenCluster)
+        bytes.append(cluster: mistakenRestore)
         for flag in [mayBootstrap, hasLeader, isReady] { bytes.append(flag: flag) }
         for flag in [restore.isUnused, restore.isInQuarantine, restore.hasMetRival] { bytes.append(flag: flag) }
-        bytes.append(rival.rawValue)
+        bytes.append(rivals.rawValue)
         bytes.append(stopStage.rawValue)
         bytes.append(uint64: newestMembershipIndex.rawValue)
         bytes.append(flag: membership != nil)
@@ -184,10 +197,11 @@ package struct NodeReport: Hashable, Sendable {
         for _ in 0..<count { declared.append(try reader.shortText(upTo: WireLimits.addressBytes)) }
         joinRequest = try reader.cluster()
         seenCluster = try reader.cluster()
+        mistakenRestore = try reader.cluster()
         (mayBootstrap, hasLeader, isReady) = (try reader.flag(), try reader.flag(), try reader.flag())
         restore = Restore(
             isUnused: try reader.flag(), isInQuarantine: try reader.flag(), hasMetRival: try reader.flag())
-        rival = Rival(rawValue: try reader.byte()) ?? .mayHaveGranted
+        rivals = Rivals(rawValue: try reader.byte())
         guard let stopStage = StopStage(rawValue: try reader.byte()) else { throw .unsupported }
         self.stopStage = stopStage
         newestMembershipIndex = LogIndex(try reader.uint64())

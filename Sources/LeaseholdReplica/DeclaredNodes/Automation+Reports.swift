@@ -96,7 +96,8 @@ extension Automation {
         // A node without a state does not know, and must cause nothing. Its leader reports it.
         let unknown = NodeReport.Restore(isUnused: true, hasMetRival: true)
         report.restore = context.checkpoints.isEmpty ? unknown : context.restore ?? NodeReport.Restore()
-        report.rival = rival(context)
+        report.rivals = knownRivals(context)
+        report.mistakenRestore = objections.mistakenRestore ?? .uninitialized
         report.hasLeader = context.leader != nil && context.leaderless <= reportLifetime
         (report.isReady, report.newestMembershipIndex) = (context.isReady, context.membershipIndex)
         if !context.committedMembership.members.isEmpty { report.membership = context.committedMembership }

@@ -8,7 +8,7 @@ internal import Raft
 ///
 /// Suppose that an operator restores a backup while the old cluster is still running, or restores it on two machines. Both
 /// clusters could then grant the same lease. So the leader of a restored cluster extends its quarantine while there is a
-/// rival.
+/// rival. Once the quarantine has ended, only a relative makes it begin again: see ``NodeReport/Rivals``.
 extension Automation {
     /// The reports of declared nodes that belong to a rival.
     func rivals(of cluster: ClusterID) -> [NodeReport] {
@@ -18,13 +18,23 @@ extension Automation {
         }
     }
 
-    /// The most dangerous rival that this node sees or remembers.
-    func rival(_ context: AutomationContext) -> NodeReport.Rival {
-        rivalRememberedUntil == nil ? visibleRival(of: context.cluster) : .mayHaveGranted
+    /// The kinds of rivals that this node sees or remembers.
+    func knownRivals(_ context: AutomationContext) -> NodeReport.Rivals {
+        rememberedRivals.reduce(visibleRivals(context)) { $0.union($1.kind) }
     }
 
-    private func visibleRival(of cluster: ClusterID) -> NodeReport.Rival {
-        .mostDangerous(of: rivals(of: cluster).map { $0.restore.isUnused ? .unused : .mayHaveGranted })
+    private func visibleRivals(_ context: AutomationContext) -> NodeReport.Rivals {
+        guard let predecessor = context.membership.predecessor else { return [] }
+        var kinds: NodeReport.Rivals = []
+        for rival in rivals(of: context.cluster) {
+            let isRelative = rival.cluster == predecessor || rival.membership?.predecessor == predecessor
+            if rival.restore.isUnused {
+                kinds.insert(isRelative ? .unusedRelative : .unusedStranger)
+            } else {
+                kinds.insert(isRelative ? .usedRelative : .usedStranger)
+            }
+        }
+        return kinds
     }
 
     /// Decides whether the leader of a restored cluster proposes to hold the quarantine.
@@ -34,28 +44,31 @@ extension Automation {
         #if PLANTED_BUGS
         if planted(.rivalIgnored) { return }
         #endif
-        updateRememberedRival(context)
-        switch NodeReport.Rival.mostDangerous(of: [rival(context)] + rivalsReportedByMembers(context)) {
-        case .absent: break
-        case .unused:
-            // A mistaken restore must not stop a cluster that serves. The unused rival holds its own quarantine instead.
-            let isServing = !restore.isUnused && !restore.isInQuarantine
-            if !isServing { quarantineHold = .holdQuarantine(restarts: false) }
-        case .mayHaveGranted:
+        updateRememberedRivals(context)
+        var rivals = knownRivals(context).union(rivalsReportedByMembers(context))
+        // Suppose that a wrong list names a trial cluster, long after the restore. That must not stop this cluster. But
+        // during the quarantine, a stranger may be the cluster that clients use: the operator may have taken an old backup.
+        // Only the leader knows whether the quarantine is over, so the members report strangers too.
+        if !restore.isInQuarantine { rivals.subtract([.unusedStranger, .usedStranger]) }
+
+        let mayHaveGranted = !rivals.isDisjoint(with: [.usedRelative, .usedStranger])
+        // A mistaken restore must not stop a cluster that serves. The unused rival holds its own quarantine instead.
+        let isServing = !restore.isUnused && !restore.isInQuarantine
+        if mayHaveGranted {
             // The rival may have granted a lease just now, so the whole quarantine must pass again.
             quarantineHold = .holdQuarantine(restarts: true)
+        } else if !rivals.isEmpty, !isServing {
+            quarantineHold = .holdQuarantine(restarts: false)
         }
     }
 
     /// Suppose that a rival grants a lease and stops, while this cluster has no leader. The holder still works, so the next
     /// leader must restart the quarantine. This node therefore reports the rival until a leader has had time to hear of it.
-    private mutating func updateRememberedRival(_ context: AutomationContext) {
-        let isVisible = visibleRival(of: context.cluster) == .mayHaveGranted
-        let awaitsLeader = rivalRememberedUntil != nil && context.leader == nil
-        if isVisible || awaitsLeader {
-            rivalRememberedUntil = context.now + reportLifetime
-        } else if let end = rivalRememberedUntil, context.now >= end {
-            rivalRememberedUntil = nil
+    private mutating func updateRememberedRivals(_ context: AutomationContext) {
+        let prolonged = context.leader == nil ? knownRivals(context) : visibleRivals(context)
+        rememberedRivals.removeAll { prolonged.contains($0.kind) || $0.until <= context.now }
+        for kind: NodeReport.Rivals in [.usedRelative, .usedStranger] where prolonged.contains(kind) {
+            rememberedRivals.append((kind, context.now + reportLifetime))
         }
     }
 
@@ -63,17 +76,26 @@ extension Automation {
     ///
     /// A removed node does not count, because it may be compromised. Nor does a member without a leader: it remembers a rival
     /// without a time limit, and would restart the quarantine again and again.
-    private func rivalsReportedByMembers(_ context: AutomationContext) -> [NodeReport.Rival] {
+    private func rivalsReportedByMembers(_ context: AutomationContext) -> NodeReport.Rivals {
         trustedReports.filter { report in
             let member = context.membership.member(report.identity.node)
             let isMember = report.cluster == context.cluster && member?.peerAddress == report.peerAddress
             return isMember && report.hasLeader
-        }.map(\.rival)
+        }.reduce([]) { $0.union($1.rivals) }
+    }
+
+    /// The restored cluster that this node will join if it stays without a leader. ``Enrollment`` decides when.
+    func successor(of cluster: ClusterID) -> ClusterID? {
+        let hasLeader = trustedReports.contains { $0.cluster == cluster && $0.hasLeader }
+        let successors = rivals(of: cluster).filter { $0.isFollowed(byNodesOf: cluster) }.map(\.cluster)
+        guard !hasLeader, successors.allSatisfy({ $0 == successors.first }) else { return nil }
+        return successors.first
     }
 
     /// The problem that `status` shows while this node sees a rival.
-    func rivalProblem(in cluster: ClusterID) -> Problem? {
-        let rivals = rivals(of: cluster)
+    /// - Parameter successor: The cluster that this node will join. That is part of a correct restore, and no conflict.
+    func rivalProblem(in cluster: ClusterID, successor: ClusterID?) -> Problem? {
+        let rivals = rivals(of: cluster).filter { $0.hasState && $0.cluster != successor }
         guard !rivals.isEmpty else { return nil }
         let names = rivals.map(\.clientAddress).sorted().joined(separator: ", ")
         let mayGrant = rivals.contains { !$0.restore.isUnused }
@@ -86,9 +108,9 @@ extension Automation {
     }
 }
 
-extension NodeReport.Rival {
-    fileprivate static func mostDangerous(of rivals: [Self]) -> Self {
-        if rivals.contains(.mayHaveGranted) { return .mayHaveGranted }
-        return rivals.contains(.unused) ? .unused : .absent
-    }
+extension NodeReport {
+    /// Whether the nodes of a cluster join the sender's cluster when they have lost their leader for good.
+    ///
+    /// A restore that has met a rival may be a mistake, and must not take those nodes at their next outage.
+    func isFollowed(byNodesOf cluster: ClusterID) -> Bool { membership?.predecessor == cluster && !restore.hasMetRival }
 }

@@ -30,8 +30,8 @@ struct Automation: Sendable {
     var objections = Objections()
     /// What a leader proposes regularly, because its restored cluster has a rival.
     var quarantineHold: Command.Operation?
-    /// Set while this node remembers a rival that may have granted leases.
-    var rivalRememberedUntil: MonotonicTime?
+    /// The kinds of rivals that may have granted leases, and until when this node reports each. At most two.
+    var rememberedRivals: [(kind: NodeReport.Rivals, until: MonotonicTime)] = []
 
     /// The members whose state differs from this node's.
     var differingStates: [NodeID] = []
@@ -158,6 +158,12 @@ struct Automation: Sendable {
     private mutating func reportAsFollower(_ own: NodeReport, _ context: AutomationContext, _ output: inout TurnOutput)
     {
         guard own.hasLeader else {
+            if let successor = successor(of: own.cluster) {
+                let message =
+                    "cluster \(successor) was restored from a backup of this node's cluster; this node will join it after "
+                    + "\(AutomationTimes.restoreDelay) without a leader"
+                return report(.working, message, now: context.now, &output)
+            }
             let isLasting = context.leaderless >= AutomationTimes.promotionDelay
             let isAlone = discovery.contacts.contains { $0.report.cluster == own.cluster && $0.report.hasLeader }
             let advice =

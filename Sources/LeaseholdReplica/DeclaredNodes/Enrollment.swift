@@ -51,8 +51,8 @@ struct Enrollment {
         "keep all data directories, and run leasehold backup restore (manual: operate/backup-and-restore.md, Two histories)"
 
     static let rivalAdvice =
-        "keep the cluster that has granted leases, or any one; start the other nodes with empty directories "
-        + "(manual: operate/backup-and-restore.md, If the restore was a mistake)"
+        "correct the list, or keep the cluster that has granted leases, or any one; start the other nodes with empty "
+        + "directories (manual: operate/backup-and-restore.md, If the restore was a mistake)"
 
     /// The machine or its program would damage the next directory too.
     static let repeatedDivergenceAdvice = "repair or replace the machine, and start it with an empty directory"
@@ -104,7 +104,7 @@ struct Enrollment {
         if working.count > 1 {
             let ids = working.map(\.description).joined(separator: " and ")
             return .wait(
-                "the declared nodes belong to clusters \(ids); correct the list, or \(Self.rivalAdvice)")
+                "the declared nodes belong to clusters \(ids); \(Self.rivalAdvice)")
         }
         if let report = reports.first {
             return .wait(
@@ -195,9 +195,7 @@ struct Enrollment {
         let reports = clusterReports
         let mayFollowRestore = leaderless >= AutomationTimes.restoreDelay
         let related = reports.filter {
-            // A restore that has met a rival may be a mistake, and must not take this node at an outage.
-            $0.cluster == own.cluster
-                || $0.membership?.predecessor == own.cluster && mayFollowRestore && !$0.restore.hasMetRival
+            $0.cluster == own.cluster || (mayFollowRestore && $0.isFollowed(byNodesOf: own.cluster))
         }
         let working = Self.workingClusters(in: related)
         if working.count == 1, working[0] != own.cluster { return join(working[0], related) }

@@ -15,7 +15,7 @@ struct Objections: Sendable {
             case rolledBack
             /// The sender has committed this node's removal, which this log does not contain.
             case removed
-            /// The sender's cluster was restored from a backup of this one, and grants leases.
+            /// The sender's cluster was restored from a backup of this one, and its quarantine has ended.
             case replaced
         }
 
@@ -26,6 +26,8 @@ struct Objections: Sendable {
         let cluster: ClusterID
         /// Whether it arrived after the wait at the start.
         let isLate: Bool
+        /// Whether the sender's cluster was restored, and has granted nothing since.
+        let isFromUnusedRestore: Bool
     }
 
     /// How long a silent name delays a node that has started.
@@ -44,6 +46,8 @@ struct Objections: Sendable {
     private var startedAt: MonotonicTime?
     /// The objection that suspends this node.
     private(set) var current: Objection?
+    /// See ``NodeReport/mistakenRestore``.
+    private(set) var mistakenRestore: ClusterID?
 
     var abstains: Bool {
         #if PLANTED_BUGS
@@ -95,13 +99,15 @@ struct Objections: Sendable {
     ///   - isDeclared: Whether the sender's name is in this node's list.
     mutating func record(_ report: NodeReport, process: Incarnation, isDeclared: Bool, _ context: AutomationContext) {
         dropObjectionOfFormerSuccessor(report)
-        guard let reason = reason(in: report, against: process, isDeclared: isDeclared, context) else { return }
+        let isSuccessor = isDeclared && report.membership?.predecessor == context.cluster
+        if isSuccessor, context.leader != nil { mistakenRestore = report.cluster }
+        guard let reason = reason(in: report, against: process, isSuccessor: isSuccessor, context) else { return }
         received.removeAll { $0.name == report.peerAddress }
         guard received.count < Self.maxCount else { return }
         received.append(
             Objection(
                 reason: reason, name: report.peerAddress, sender: report.identity, process: report.process,
-                cluster: report.cluster, isLate: !isStarting))
+                cluster: report.cluster, isLate: !isStarting, isFromUnusedRestore: report.restore.isUnused))
     }
 
     /// Suppose that a restore was a mistake. The operator empties the restored node, or that node returns to its
@@ -119,7 +125,7 @@ struct Objections: Sendable {
 
     /// Returns why a report objects to this node's process, or nil if it does not object.
     private func reason(
-        in report: NodeReport, against process: Incarnation, isDeclared: Bool, _ context: AutomationContext
+        in report: NodeReport, against process: Incarnation, isSuccessor: Bool, _ context: AutomationContext
     ) -> Objection.Reason? {
         let hasSoundData = report.fault == nil && report.cluster != .uninitialized
         guard hasSoundData else { return nil }
@@ -132,10 +138,9 @@ struct Objections: Sendable {
 
         // Old nodes that return after a restore could elect a leader, and both clusters would grant the same lease. But a
         // mistaken restore must not stop a cluster that works, even if that cluster is in the middle of an election.
-        let isSuccessor = report.membership?.predecessor == context.cluster
-        let isGranting = !report.restore.isUnused && !report.restore.isInQuarantine
+        let mayGrant = report.hasState && !report.restore.isInQuarantine
         let isOutOfService = isStarting || context.leaderless >= Enrollment.minLeaderless
-        if isDeclared, isSuccessor, isGranting, isOutOfService { return .replaced }
+        if isSuccessor, mayGrant, isOutOfService { return .replaced }
         return nil
     }
 
@@ -149,6 +154,10 @@ struct Objections: Sendable {
         // Suppose that this cluster has a leader beside its successor. A rolling restart would suspend one node after the
         // other, and end in an outage. In that case the successor stops granting instead: see `checkRivals`.
         if peers.contains(where: \.hasLeader) { received.removeAll { $0.reason == .replaced } }
+        // The mistaken restore may have taken one of three machines. The cluster then has no leader while another node
+        // restarts, but the third node remembers that it had one.
+        let mistakes = [mistakenRestore] + peers.map(\.mistakenRestore)
+        received.removeAll { $0.reason == .replaced && $0.isFromUnusedRestore && mistakes.contains($0.cluster) }
         current = received.first { objection in
             let isSenderTrusted = !copies.contains(objection.process) && !context.isBlocked(objection.name)
             guard isSenderTrusted else { return false }
@@ -210,7 +219,7 @@ extension Objections.Objection {
         case .replaced:
             return Problem(
                 .restoreConflict,
-                "\(name) was restored from a backup of this cluster and grants leases, so it does not vote",
+                "\(name) was restored from a backup of this cluster and may grant leases, so it does not vote",
                 next: "unless it joins that cluster within a minute, start it with an empty directory")
         }
     }

@@ -134,7 +134,8 @@ extension Automation {
             let cause = "it was asked to stop, and serves while the majority needs it"
             problems.append(Problem(.stopWaiting, cause, next: "start the missing voters"))
         }
-        if let objection = objections.current { problems.append(objection.problem) }
+        let successor = leader == nil ? successor(of: cluster) : nil
+        if let objection = objections.current, objection.cluster != successor { problems.append(objection.problem) }
         switch fault {
         case .rolledBack:
             let next =
@@ -154,7 +155,7 @@ extension Automation {
                 Problem(.stateDiverged, "its state differs from the majority's, so it does not serve", next: next))
         case nil: break
         }
-        if let problem = rivalProblem(in: cluster) { problems.append(problem) }
+        if let problem = rivalProblem(in: cluster, successor: successor) { problems.append(problem) }
         guard let leader else { return problems }
         guard leader.peerAddress == declaration.own.peerAddress else {
             if let list = discovery.contact(named: leader.peerAddress)?.report.declared, list != declaration.list.names

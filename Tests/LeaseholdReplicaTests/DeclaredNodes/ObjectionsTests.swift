@@ -102,14 +102,37 @@ final class ObjectionsTests: XCTestCase {
         XCTAssertFalse(result)
     }
 
-    func testSuccessorSuspendsAStartingNodeWhileItGrantsAndTheOldClusterHasNoLeader() throws {
+    /// Returns the report of a restored cluster after its quarantine. The old cluster has no leader.
+    private func restoreOnSecondNode() throws -> NodeReport {
         var successor = try XCTUnwrap(scene["b"])
         successor.cluster = ClusterID(high: 9, low: 9)
         successor.membership?.predecessor = DeclaredScene.cluster
-        var inQuarantine = successor
-        inQuarantine.restore.isInQuarantine = true
+        successor.checkpoints = [StateCheckpoint(index: LogIndex(1), wallTime: .zero, digest: 0)]
         scene["b"] = nil
         scene["c"]?.hasLeader = false
+        return successor
+    }
+
+    func testUnusedSuccessorSuspendsAStartingNodeUnlessAPeerKnowsItAsAMistake() throws {
+        var successor = try restoreOnSecondNode()
+        successor.restore.isUnused = true
+        XCTAssertTrue(try isSuspended(by: successor, against: .unknown))
+        scene["c"]?.mistakenRestore = successor.cluster
+        XCTAssertFalse(try isSuspended(by: successor, against: .unknown))
+        successor.restore.isUnused = false
+        XCTAssertTrue(try isSuspended(by: successor, against: .unknown))
+    }
+
+    func testSuccessorWithoutAStateSuspendsNobody() throws {
+        var successor = try restoreOnSecondNode()
+        successor.checkpoints = []
+        XCTAssertFalse(try isSuspended(by: successor, against: .unknown))
+    }
+
+    func testSuccessorSuspendsAStartingNodeWhileItGrantsAndTheOldClusterHasNoLeader() throws {
+        let successor = try restoreOnSecondNode()
+        var inQuarantine = successor
+        inQuarantine.restore.isInQuarantine = true
         let reports = [successor, inQuarantine, successor, DeclaredScene.empty("b", in: scene.list), successor]
         var results: [Bool] = []
         for report in reports { results.append(try isSuspended(by: report, against: .unknown)) }
@@ -119,13 +142,10 @@ final class ObjectionsTests: XCTestCase {
     }
 
     func testIncompleteReportOfTheSuccessorEndsNoSuspension() throws {
-        var successor = try XCTUnwrap(scene["b"])
-        successor.cluster = ClusterID(high: 9, low: 9)
-        successor.membership?.predecessor = DeclaredScene.cluster
+        let successor = try restoreOnSecondNode()
         var (first, starting) = (successor, successor)
-        (first.membership, starting.restore.isUnused) = (nil, true)
-        scene["b"] = nil
-        scene["c"]?.hasLeader = false
+        first.membership = nil
+        starting.checkpoints = []
         var results: [Bool] = []
         for report in [successor, first, starting] { results.append(try isSuspended(by: report, against: .unknown)) }
         XCTAssertEqual(results, [true, true, true])

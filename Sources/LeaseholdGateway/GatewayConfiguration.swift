@@ -7,11 +7,16 @@ package import LeaseholdWire
 package struct GatewayConfiguration: Sendable {
     /// The node in the same process. The thread of the gateway calls its functions.
     package struct Node: Sendable {
+        let cluster: @Sendable () -> ClusterID
         let isReady: @Sendable () -> Bool
         let metrics: @Sendable () -> MetricsPage?
 
-        /// Describes a node: whether it serves clients, and its current metrics.
-        package init(isReady: @escaping @Sendable () -> Bool, metrics: @escaping @Sendable () -> MetricsPage?) {
+        /// Describes a node: its cluster, whether it serves clients, and its current metrics.
+        package init(
+            cluster: @escaping @Sendable () -> ClusterID, isReady: @escaping @Sendable () -> Bool,
+            metrics: @escaping @Sendable () -> MetricsPage?
+        ) {
+            self.cluster = cluster
             self.isReady = isReady
             self.metrics = metrics
         }

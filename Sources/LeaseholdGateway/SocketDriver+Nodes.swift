@@ -13,16 +13,18 @@ extension SocketDriver {
         httpEvents.removeAll(keepingCapacity: true)
         let start = SystemClocks.monotonic
         clients.beginTurn(now: start)
+        if let node = configuration.node { clients.pin(to: node.cluster()) }
         runClients(start, hasPolled: false)
         try loop.wait(until: clients.events.isEmpty ? min(limit, clients.deadline) : .zero, into: &loopEvents)
         let now = SystemClocks.monotonic
+        if let node = configuration.node { clients.pin(to: node.cluster()) }
         for event in loopEvents where !handleNodeEvent(event, now) { httpEvents.append(event) }
         runClients(now, hasPolled: true)
         loop.flush()
     }
 
     private func runClients(_ now: MonotonicTime, hasPolled: Bool) {
-        if !clients.hasSurveyed { clients.surveyAddresses = loop.addresses(behind: configuration.settings.endpoints) }
+        if clients.cluster == nil { clients.surveyAddresses = loop.addresses(behind: configuration.settings.endpoints) }
         clients.run(now: now, hasPolled: hasPolled) { (try? SystemRandom.next()) ?? now.rawValue }
         var next = 0
         while next < clients.effects.count {

@@ -23,6 +23,8 @@ package struct ServerConfiguration: Sendable {
     package var maxClients: Int?
     /// File descriptors that other threads of the process need. Fewer clients can connect then.
     package var reservedDescriptors = 0
+    /// Called with the cluster of the data directory at each start, and when it changes. It must not block.
+    package var publishCluster: (@Sendable (ClusterID) -> Void)?
     /// Called with the time until which the node is ready, whenever that changes. It must not block.
     package var publishReadiness: (@Sendable (MonotonicTime) -> Void)?
     /// Receives the weight of the state with its history, in bytes, whenever the readiness is published.

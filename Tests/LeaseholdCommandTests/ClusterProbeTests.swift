@@ -118,7 +118,7 @@ final class ClusterProbeTests: XCTestCase {
         let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
         let gone = listener.endpoint
         _ = consume listener
-        let found = try ClusterProbe.clusters(at: [gone, node.endpoint], within: .seconds(20)).all
+        let found = try ClusterProbe.clusters(at: [gone, node.endpoint], within: .seconds(20))
         XCTAssertEqual(found.map(\.endpoint), [node.endpoint])
         XCTAssertEqual(found.map(\.cluster), [ClusterID(high: 1, low: 2)])
         node.stop()

@@ -99,6 +99,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         guard var gateway = gateway.take() else { return }
         let now = reading(at: world.now).monotonic
         clients.beginTurn(now: now)
+        if let node { clients.pin(to: node.running?.inPlace { $0.cluster } ?? .uninitialized) }
         let httpInputs = exchange(&inbox, with: []).filter { !handleInputOfClient($0, now) }
         clients.run(now: now, hasPolled: true)
         performEffects()

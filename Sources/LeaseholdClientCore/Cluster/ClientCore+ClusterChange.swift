@@ -1,16 +1,34 @@
 import LeaseModel
-import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdWire
 
 /// The move to another cluster that has replaced the client's own. ``ClusterView`` explains when that happens.
 extension ClientCore {
+    /// Uses the cluster that another survey of the same endpoints has chosen, unless the client's own survey has passed.
+    package mutating func skipSurvey(choosing chosen: ClusterID) {
+        if !survey.hasPassed { useCluster(chosen) }
+    }
+
+    /// Uses only this cluster from now on, whatever the endpoints say. With `uninitialized`, the client uses no cluster.
+    package mutating func pin(to pinned: ClusterID) {
+        pinnedCluster = pinned
+        failures.removeAll()
+        useCluster(pinned)
+    }
+
+    private mutating func useCluster(_ chosen: ClusterID) {
+        survey.pass(&context)
+        cluster.adopt(chosen)
+        if cluster.id != chosen { moveToCluster(chosen, of: nil) }
+    }
+
     /// Records that a node belongs to another cluster, and moves there if nothing ties the client to its own.
     /// - Returns: Whether the client has moved.
     mutating func changeCluster(after welcome: ServerHello, from index: Int) -> Bool {
         let other = welcome.cluster
         assert(other != cluster.id && other != .uninitialized, "the node must belong to another cluster")
         connections.recordCluster(other, of: index, isOwn: false, now: context.now)
-        let isPinned = configuration.clusterID != .uninitialized
+        let isPinned = pinnedCluster != nil
         let hasLeader = welcome.leader.node != nil
         guard !isPinned, hasLeader else { return false }
         context.marks.hit(.otherClusterSeen)
@@ -38,14 +56,17 @@ extension ClientCore {
         // A restore begins with a single node, so one endpoint is enough for a successor.
         let isSuccessor = welcome.predecessor == cluster.id
         // The survey has refused every acquire because of two clusters. Now the operator has stopped the client's own.
-        let hasOutlastedConflict = survey.hasFoundConflict
+        // If that cluster only has an outage, the move does no harm: the survey must still pass before an acquire.
+        let hasOutlastedConflict = survey.obstacle != nil
         // One wrong address must not attract the client during an outage. A reinstall shows at most endpoints.
         let isReinstall = connections.isReportedByMajority(welcome.cluster, since: since)
         return isSuccessor || hasOutlastedConflict || isReinstall
     }
 
-    private mutating func moveToCluster(_ other: ClusterID, of current: Int) {
-        precondition(configuration.clusterID == .uninitialized, "a client with a configured cluster never moves")
+    /// - Parameter current: The endpoint whose connection already leads to the other cluster, if there is one.
+    private mutating func moveToCluster(_ other: ClusterID, of current: Int?) {
+        precondition(pinnedCluster == nil || pinnedCluster == other, "a client never leaves its pinned cluster")
+        survey.cancelRound(&context)
         context.marks.hit(.clusterChanged)
         context.effects.append(.clusterChanged(from: cluster.id, to: other))
         for index in connections.endpoints.indices where index != current && !connections.endpoints[index].isIdle {

@@ -1,15 +1,19 @@
-package import LeaseholdBase
+internal import LeaseholdBase
 internal import LeaseholdWire
 
-/// Asks all endpoints for their cluster, once, before the client's first acquire.
+/// Asks the endpoints for their cluster before the client's first acquire (rule 21 in the manual's "Write a client").
 ///
-/// A client stays with the first cluster that it reaches. If its endpoints belong to several, clients would spread over
-/// them, and each cluster would grant the same lease. The survey has connections of its own, which end with the hello.
+/// Suppose that the address of a dead node has gone to a staging cluster. A client that reaches that address first would get a
+/// lease that is held in production. So the survey passes only if no other cluster shows a leader, and one of these holds:
 ///
-/// It begins when the client has reached a cluster with a leader. It skips the IP addresses of the members to which that
-/// node is connected, because probes double the TLS handshakes of a fleet that starts. It never skips a name, which may
-/// lead this client to another machine than that node.
-package struct ClusterSurvey: Sendable {
+/// - Most endpoints name the client's cluster.
+/// - Each address has answered, failed, or been silent for 2 s, and no other cluster has answered in the last 10 s. The
+///   predecessor of a restored cluster does not count once it has been seen without a leader for 10 s.
+///
+/// A round begins when the client has reached a cluster with a leader. Its probes are connections of their own, which end with
+/// the hello. Probes double the TLS handshakes of a fleet that starts. So the reached node vouches for the IP addresses of the
+/// members to which it is connected. It never vouches for a name, which may lead this client to another machine.
+struct ClusterSurvey: Sendable {
     private struct Probe: Sendable {
         let id: EndpointID
         let address: String
@@ -17,63 +21,78 @@ package struct ClusterSurvey: Sendable {
     }
 
     private struct Round: Sendable {
-        let startedAt: MonotonicTime
         /// When the open probes are given up.
         let endsAt: MonotonicTime
-        /// The addresses that were dialed.
+        /// The addresses that were dialed, or that need no probe.
         var asked: [String] = []
-        /// The nodes that know a leader.
-        var clusters: [(address: String, cluster: ClusterID)] = []
+        var answers = SurveyAnswers()
     }
 
-    /// The latest hello on one of the client's own connections.
-    private struct Welcome: Sendable {
-        var connectedMembers: [String] = []
-        var receivedAt = MonotonicTime.zero
-        var dialDuration = Nanoseconds.zero
+    /// A cluster that has answered in a recent round.
+    private struct Sighting: Sendable {
+        let cluster: ClusterID
+        let address: String
+        let seenAt: MonotonicTime
+        /// Nil if it had a leader.
+        let leaderlessSince: MonotonicTime?
     }
 
-    /// How much longer than the client's own dial a probe may take.
-    package static var timeout: Nanoseconds { .milliseconds(100) }
-    /// How long a round takes at most.
-    private static var maxDuration: Nanoseconds { .seconds(1) }
-    /// After this time, a round that has not passed is repeated, and a hello is outdated.
-    private static var lifetime: Nanoseconds { .seconds(2) }
+    /// How long a round waits for a silent address.
+    private static var maxSilence: Nanoseconds { .seconds(2) }
+    /// The pause after a round that has not passed. A standby must not dial all endpoints for each of its attempts.
+    private static var roundInterval: Nanoseconds { .seconds(1) }
+    /// The address of a member can pass to another cluster, so only a recent hello vouches for it.
+    private static var helloLifetime: Nanoseconds { .seconds(2) }
     /// Tells the dials of a survey from those of the endpoints.
     private static var slot: UInt32 { .max }
 
     private(set) var hasPassed: Bool
-    /// Whether the last verdict has found several clusters. The client has then sent no acquire, so nothing ties it to
-    /// the cluster that it has reached first.
-    var hasFoundConflict: Bool { conflict != nil }
-    /// The clusters of that verdict.
-    private(set) var conflict: Refusal?
-    /// Whether an acquire has waited for the survey since its last verdict.
+    /// Why the last round has not passed. The code is `wrong_cluster` if several clusters had a leader.
+    private(set) var obstacle: Refusal?
+    /// Whether an acquire has waited for the survey since the last round.
     var isWanted = false
-    /// The addresses behind names that have several.
-    var addresses: [String] = []
+    /// The addresses of each endpoint: those of a name that has several, and otherwise the endpoint itself.
+    var addresses: [[String]]
     private let hasUnambiguousNames: Bool
-    private var welcome = Welcome()
+    /// The members for which the latest hello of the client's cluster vouches.
+    private var vouched: (addresses: [String], until: MonotonicTime) = ([], .zero)
     private var round: Round?
+    private var nextRoundAt = MonotonicTime.zero
+    /// At most one for each answer of the last 10 s.
+    private var sightings: [Sighting] = []
     private var probes: [Probe] = []
     private var dialCount: UInt32 = 0
 
     init(_ configuration: ClientConfiguration) {
         hasPassed = !configuration.surveysEndpoints || configuration.clusterID != .uninitialized
         hasUnambiguousNames = configuration.hasUnambiguousNames
+        addresses = configuration.endpoints.map { [$0] }
     }
 
-    var deadline: MonotonicTime { probes.isEmpty ? .never : round?.endsAt ?? .never }
+    var isRunning: Bool { round != nil }
 
-    mutating func skip() { hasPassed = true }
+    /// An acquire does not time out before this. The first round may take longer than a short wait allows.
+    var earliestTimeout: MonotonicTime {
+        guard let round, obstacle == nil else { return .zero }
+        return round.endsAt + .seconds(1)
+    }
+
+    func deadline(now: MonotonicTime) -> MonotonicTime { round?.endsAt ?? (now < nextRoundAt ? nextRoundAt : .never) }
+
+    /// Ends the survey, because the cluster is known.
+    mutating func pass(_ context: inout ClientContext) {
+        cancelRound(&context)
+        hasPassed = true
+        obstacle = nil
+    }
 
     // MARK: Rounds
 
     /// Records the hello of a node of the client's cluster.
-    mutating func record(_ hello: ServerHello, dialedAt: MonotonicTime, now: MonotonicTime) {
+    mutating func record(_ hello: ServerHello, now: MonotonicTime) {
         guard !hasPassed else { return }
         let members = hello.connectedMembers.filter { hasUnambiguousNames || Self.isIPAddress($0) }
-        welcome = Welcome(connectedMembers: members, receivedAt: now, dialDuration: now - dialedAt)
+        vouched = (members, now + Self.helloLifetime)
     }
 
     private static func isIPAddress(_ address: String) -> Bool {
@@ -82,45 +101,69 @@ package struct ClusterSurvey: Sendable {
         return isIPv6 || isIPv4
     }
 
-    /// Decides whether an acquire may be sent to the client's cluster, which has a leader.
-    /// - Returns: Nil while answers are missing.
-    mutating func verdict(for own: ClusterID, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) -> Bool?
-    {
+    /// Begins a round if one is due. The client's cluster must have a leader.
+    mutating func beginRound(for own: ClusterView, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) {
         assert(!hasPassed, "a survey that has passed is never repeated")
-        let now = context.now
-        if deadline <= now { closeProbes(&context) }
-        let connected = pool.endpoints.filter { $0.openConnection != nil }.map(\.address)
-        // The address of a member can pass to another cluster, so only a recent hello vouches for it.
-        let isWelcomeRecent = now - welcome.receivedAt < Self.lifetime
-        let known = connected + (isWelcomeRecent ? welcome.connectedMembers : [])
-        var current = currentRound(now: now)
-        for address in pool.configuration.endpoints + addresses where !known.contains(address) {
-            startProbe(of: address, in: &current, &context)
+        guard round == nil, context.now >= nextRoundAt else { return }
+        // An empty node calls itself node 0.
+        let connected = pool.endpoints.filter { $0.openConnection != nil && $0.node != NodeID(0) }.map(\.address)
+        var new = Round(endsAt: context.now + Self.maxSilence)
+        for address in connected + (context.now < vouched.until ? vouched.addresses : [])
+        where !new.asked.contains(address) {
+            new.asked.append(address)
+            new.answers.record(own.id, hasLeader: true, at: address)
         }
-        round = current
-        guard probes.isEmpty else { return nil }
-        conflict = Refusal(mixing: [(connected.joined(separator: ", "), own)] + current.clusters)
+        round = new
+        continueRound(for: own, &context)
+    }
+
+    /// Asks the addresses that are missing, and ends the round if its answers are sufficient or complete.
+    mutating func continueRound(for own: ClusterView, _ context: inout ClientContext) {
+        guard var current = round else { return }
+        let hasMajority = current.answers.isNamedByMajority(own.id, of: addresses)
+        if !hasMajority, context.now < current.endsAt {
+            for address in addresses.joined().prefix(ClientLimits.endpoints) where !current.asked.contains(address) {
+                startProbe(of: address, in: &current, &context)
+            }
+            round = current
+            guard probes.isEmpty else { return }
+        }
+        recordSightings(current.answers, now: context.now)
+        obstacle = current.answers.conflict ?? (hasMajority ? nil : doubt(about: own))
+        guard obstacle != nil else { return pass(&context) }
+        cancelRound(&context)
         isWanted = false
-        hasPassed = current.clusters.allSatisfy { $0.cluster == own }
-        return hasPassed
+        nextRoundAt = context.now + Self.roundInterval
     }
 
-    /// Returns the last round, or a new one if its result is outdated.
-    ///
-    /// A standby repeats its acquire after a conflict. It must notice when the operator has stopped the other cluster, but it
-    /// must not dial all endpoints for each attempt.
-    private func currentRound(now: MonotonicTime) -> Round {
-        if let round {
-            let isOutdated = probes.isEmpty && now - round.startedAt >= Self.lifetime
-            if !isOutdated { return round }
+    /// Remembers the clusters of a round. Otherwise a restart of production's nodes would send a waiting client to a stranger.
+    private mutating func recordSightings(_ answers: SurveyAnswers, now: MonotonicTime) {
+        sightings.removeAll { now - $0.seenAt >= ClientTiming.clusterChangeDelay }
+        for answer in answers.all {
+            let hasLeader = answers.all.contains { $0.cluster == answer.cluster && $0.hasLeader }
+            let since = sightings.first { $0.cluster == answer.cluster }?.leaderlessSince ?? now
+            sightings.removeAll { $0.cluster == answer.cluster }
+            sightings.append(
+                Sighting(
+                    cluster: answer.cluster, address: answer.address, seenAt: now,
+                    leaderlessSince: hasLeader ? nil : since))
         }
-        return Round(startedAt: now, endsAt: now + min(welcome.dialDuration + Self.timeout, Self.maxDuration))
     }
 
-    /// Dials an address, unless the round has asked it already, is over, or has reached the limit of endpoints.
+    /// Returns why a cluster that only a minority names may be the wrong one, or nil if there is no other candidate.
+    private func doubt(about own: ClusterView) -> Refusal? {
+        let candidates = sightings.filter { sighting in
+            let leaderless = sighting.seenAt - (sighting.leaderlessSince ?? sighting.seenAt)
+            let isReplaced = sighting.cluster == own.predecessor && leaderless >= ClientTiming.clusterChangeDelay
+            return !isReplaced
+        }
+        guard let mixture = Refusal(mixing: candidates.map { ($0.address, $0.cluster) }) else { return nil }
+        return Refusal(
+            .unreachable,
+            message: "only cluster \(own.id) has a leader, but it may be the wrong one, because \(mixture.message)")
+    }
+
     private mutating func startProbe(of address: String, in round: inout Round, _ context: inout ClientContext) {
-        let isOpen = context.now < round.endsAt && round.asked.count < ClientLimits.endpoints
-        guard isOpen, !round.asked.contains(address) else { return }
         dialCount &+= 1
         let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount), address: address)
         probes.append(probe)
@@ -129,7 +172,8 @@ package struct ClusterSurvey: Sendable {
         context.effects.append(.dial(probe.id, address: address))
     }
 
-    mutating func closeProbes(_ context: inout ClientContext) {
+    mutating func cancelRound(_ context: inout ClientContext) {
+        round = nil
         for probe in exchange(&probes, with: []) {
             context.effects.append(probe.connection.map { .close($0) } ?? .cancelDial(probe.id))
         }
@@ -155,26 +199,29 @@ package struct ClusterSurvey: Sendable {
         context.effects.append(.send(connection, start..<context.outgoing.count))
     }
 
-    mutating func handleDialFailure(_ id: EndpointID) { probes.removeAll { $0.id == id } }
+    mutating func handleDialFailure(_ id: EndpointID) { endProbe(with: nil) { $0.id == id } }
 
-    mutating func handleEnd(of connection: ConnectionID) { probes.removeAll { $0.connection == connection } }
+    mutating func handleEnd(of connection: ConnectionID) { endProbe(with: nil) { $0.connection == connection } }
+
+    private mutating func endProbe(with hello: ServerHello?, where matches: (Probe) -> Bool) {
+        guard let index = probes.firstIndex(where: matches) else { return }
+        let address = probes.remove(at: index).address
+        if let hello {
+            round?.answers.record(hello.cluster, hasLeader: hello.leader.node != nil, at: address)
+        } else {
+            round?.answers.recordFailure(at: address)
+        }
+    }
 
     /// Handles the first frame of a probe, and returns how many bytes were consumed.
     mutating func receive(_ bytes: RawSpan, on connection: ConnectionID, _ context: inout ClientContext) -> Int {
         switch FrameParser.next(in: bytes) {
         case .incomplete: return 0
-        case .invalid: break
+        case .invalid: handleEnd(of: connection)
         case .frame(let header, let body, _):
-            guard header.kind == .serverHello, let hello = try? ServerHello(decoding: bytes.extracting(body)) else {
-                break
-            }
-            // A remnant of an old cluster has no leader, and must not keep the client from the cluster that works.
-            let hasLeader = hello.leader.node != nil
-            if hasLeader, let probe = probes.first(where: { $0.connection == connection }) {
-                round?.clusters.append((probe.address, hello.cluster))
-            }
+            let hello = header.kind == .serverHello ? try? ServerHello(decoding: bytes.extracting(body)) : nil
+            endProbe(with: hello) { $0.connection == connection }
         }
-        handleEnd(of: connection)
         context.effects.append(.close(connection))
         return bytes.byteCount
     }
@@ -182,17 +229,14 @@ package struct ClusterSurvey: Sendable {
 
 extension ClientCore {
     /// Whether the driver should call ``surveyAddresses(_:)`` before the turn.
-    package var isSurveying: Bool { !survey.hasPassed && requests.count > 0 }
+    package var isSurveying: Bool { survey.isRunning || (!survey.hasPassed && requests.count > 0) }
 
     /// Whether the endpoints were found to belong to one cluster, or need no survey.
     package var hasSurveyed: Bool { survey.hasPassed }
 
-    /// Reports all addresses of the configured names that have several.
-    package mutating func surveyAddresses(_ addresses: [String]) { survey.addresses = addresses }
+    /// Reports the addresses of each configured endpoint: those of a name that has several, and otherwise the endpoint itself.
+    package mutating func surveyAddresses(_ addresses: [[String]]) { survey.addresses = addresses }
 
     /// The addresses that the client was given.
     package var configuredAddresses: [String] { configuration.endpoints }
-
-    /// Ends the survey, because the process has made one of its own for the same endpoints.
-    package mutating func skipSurvey() { survey.skip() }
 }

@@ -32,6 +32,8 @@ struct ClusterView: Sendable {
     private(set) var newestLogTime = LogTime.zero
     /// Until when callers may hold claims that the client does not renew itself.
     private(set) var callerClaimsEndAt = MonotonicTime.zero
+    /// Whether a node of this cluster has ever answered. Until then, the log time is unknown.
+    private(set) var wasReached = false
     /// Whether a node of this cluster has ever reported a leader.
     private(set) var hasShownLeader = false
     var rollbackDetector = RollbackDetector()
@@ -52,8 +54,10 @@ struct ClusterView: Sendable {
     mutating func apply(_ welcome: ServerHello) {
         validityRule = validityRule.strictest(with: welcome.validityRule)
         limits = welcome.limits
-        predecessor = welcome.predecessor
         recordLogTime(welcome.logTime)
+        guard welcome.cluster != .uninitialized else { return }
+        predecessor = welcome.predecessor
+        wasReached = true
     }
 
     mutating func recordLogTime(_ time: LogTime) { newestLogTime = Swift.max(newestLogTime, time) }

@@ -60,7 +60,7 @@ extension ClientCore {
 
     private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from index: Int) {
         context.marks.hit(.connectionRefused)
-        guard error.code == .wrongCluster, configuration.clusterID == .uninitialized else {
+        guard error.code == .wrongCluster, pinnedCluster == nil else {
             return disconnect(index, at: context.now, EndpointFailure(error))
         }
         // Only the next handshake shows whether the client must move to that cluster.
@@ -73,6 +73,10 @@ extension ClientCore {
         guard (versions.oldest...versions.newest).contains(welcome.protocolVersion) else {
             return disconnect(index, at: context.now, EndpointFailure(.incompatible, "incompatible protocol version"))
         }
+        if pinnedCluster == .uninitialized, welcome.cluster != .uninitialized {
+            let reason = "not used, because this server's own node is starting, or has not joined a cluster yet"
+            return disconnect(index, at: context.now, EndpointFailure(.notReady, reason))
+        }
         cluster.adopt(welcome.cluster)
         if welcome.cluster == cluster.id {
             connections.recordCluster(cluster.id, of: index, isOwn: true, now: context.now)
@@ -81,7 +85,7 @@ extension ClientCore {
             connections.recordCluster(welcome.cluster, of: index, isOwn: false, now: context.now)
             return
         }
-        survey.record(welcome, dialedAt: connections.endpoints[index].dialedAt, now: context.now)
+        survey.record(welcome, now: context.now)
         connections.open(index, connection, welcome, now: context.now)
         refusals.recordAcceptance(by: index)
         warning = nil

@@ -96,7 +96,7 @@ struct ConnectionPool: Sendable {
     mutating func dial(_ index: Int, _ context: inout ClientContext) {
         guard endpoints[index].isIdle else { return }
         context.counts.dials += 1
-        (endpoints[index].dialedAt, endpoints[index].dialTimeout) = (context.now, dialTiming.timeout)
+        endpoints[index].dialTimeout = dialTiming.timeout
         endpoints[index].dialGeneration &+= 1
         endpoints[index].state = .dialing(since: context.now)
         context.effects.append(.dial(dialID(index), address: endpoints[index].address))
@@ -552,7 +552,7 @@ struct ConnectionPool: Sendable {
     }
 
     /// Forgets everything that was reported about another cluster.
-    mutating func reset(forClusterOf current: Int) {
+    mutating func reset(forClusterOf current: Int?) {
         (leader, leaderTerm, searchFailures) = (nil, .zero, 0)
         (reportedLeader, reportedTerm, reportedNode) = (nil, .zero, nil)
         for index in endpoints.indices {

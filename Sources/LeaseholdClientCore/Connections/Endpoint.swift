@@ -41,8 +41,6 @@ struct Endpoint: Sendable {
     var dialFailures = 0
     /// How long the current dial may take, and then its hello.
     var dialTimeout = Nanoseconds.zero
-    /// When the last dial began.
-    var dialedAt = MonotonicTime.zero
     /// The endpoint is not dialed before this.
     var nextDialAt = MonotonicTime.zero
     var ping: PendingPing?

@@ -15,6 +15,8 @@ extension ClientCore {
     /// The ID of the cluster: the configured one, or that of the first node that answered. Without a configured ID, the
     /// client may move to a cluster that has replaced its own (``ClientEffect/clusterChanged(from:to:)``).
     package var clusterID: ClusterID { cluster.id }
+    /// Whether a node of that cluster has ever answered.
+    package var hasReachedCluster: Bool { cluster.wasReached }
     /// The cluster from whose backup the client's cluster was restored, or uninitialized.
     package var predecessorID: ClusterID { cluster.predecessor }
 

@@ -41,6 +41,8 @@ package struct ClientCore: Sendable {
     /// on an element of an array copies the whole core.
     package internal(set) var context: ClientContext
     var cluster: ClusterView
+    /// The only cluster that the client may use. Nil if the endpoints decide.
+    var pinnedCluster: ClusterID?
     var survey: ClusterSurvey
     var connections: ConnectionPool
     var refusals = SettingsRefusals()
@@ -62,6 +64,7 @@ package struct ClientCore: Sendable {
         context = ClientContext(seed: seed, now: now)
         context.watchAllowance = configuration.watchedBytesPerTurn
         cluster = ClusterView(configuration)
+        if configuration.clusterID != .uninitialized { pinnedCluster = configuration.clusterID }
         survey = ClusterSurvey(configuration)
         connections = ConnectionPool(configuration, instance: instance, &context.random)
         requests = RequestTable(configuration, now: now)
@@ -83,7 +86,7 @@ package struct ClientCore: Sendable {
             maintainConnections()
             if context.now < requests.nextDeadline, context.now < leases.nextDeadline { break }
         }
-        if survey.deadline <= context.now { survey.closeProbes(&context) }
+        if survey.isRunning { survey.continueRound(for: cluster, &context) }
         if hasOutageReport { failRequestsInOutage() }
         sendRequests()
         maintainQuietConnections()
@@ -97,7 +100,7 @@ package struct ClientCore: Sendable {
 
     private var nextDeadline: MonotonicTime {
         if hasWatchBacklog, configuration.watchedBytesPerTurn > 0 { return context.now }
-        var next = Swift.min(requests.nextDeadline, leases.nextDeadline, survey.deadline)
+        var next = Swift.min(requests.nextDeadline, leases.nextDeadline, survey.deadline(now: context.now))
         if hasWork {
             let hasReadyRequests = requests.hasReadyRequests
             next = Swift.min(
@@ -148,7 +151,7 @@ package struct ClientCore: Sendable {
             }
         }
         connections.closeAll(&context)
-        survey.closeProbes(&context)
+        survey.cancelRound(&context)
         watches.removeAll()
         watchBacklog = WatchBacklog()
         requests.stopTimers()

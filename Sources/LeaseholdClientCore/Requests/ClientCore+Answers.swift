@@ -441,6 +441,8 @@ extension ClientCore {
         case .ready, .backingOff, .inFlight, .awaitingNotice:
             if requests[index].kind == .keepAlive {
                 handleRenewalTimeout(index)
+            } else if phase == .ready, requests[index].mayCreateClaim, context.now < survey.earliestTimeout {
+                requests.postponeDeadline(of: index, to: survey.earliestTimeout)
             } else if context.now >= requests[index].deadline {
                 completeUnanswered(index, timeoutReason(index))
             } else if phase == .inFlight {
@@ -453,6 +455,9 @@ extension ClientCore {
     }
 
     private func timeoutReason(_ index: Int) -> NotDone {
+        if requests[index].mayCreateClaim, let obstacle = survey.obstacle, connections.hasRoute(now: context.now) {
+            return .unreachable(obstacle)
+        }
         guard let refusal = requests[index].lastRefusal else { return .unreachable(unreachableReason) }
         // A node that is not ready says less than one that misses its majority.
         return refusal.code == .notReady && lastFailure?.cause == .noQuorum

@@ -24,13 +24,16 @@ extension ClientCore {
         recordDemand(of: index)
         if !survey.hasPassed, requests[index].mayCreateClaim {
             survey.isWanted = true
-            guard connections.hasRoute(now: context.now),
-                let isSingle = survey.verdict(for: cluster.id, connections, &context)
-            else { return false }
-            guard isSingle else {
-                completeUnanswered(index, .unreachable(survey.conflict ?? Refusal(.wrongCluster)))
+            guard connections.hasRoute(now: context.now) else { return false }
+            survey.beginRound(for: cluster, connections, &context)
+            guard !survey.isRunning else { return false }
+            if let obstacle = survey.obstacle {
+                // If the other cluster has no leader, it may be the right one, and the request waits as in any outage.
+                guard obstacle.code == .wrongCluster || configuration.failsDuringOutage else { return false }
+                completeUnanswered(index, .unreachable(obstacle))
                 return true
             }
+            assert(survey.hasPassed, "each round passes or finds an obstacle")
         }
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
         if requests[index].isManaged, requests[index].firstSentAt == nil {

@@ -144,6 +144,13 @@ struct RequestTable: Sendable {
         readyQueue.append(handle(index))
     }
 
+    /// Gives a request that is ready more time.
+    mutating func postponeDeadline(of index: Int, to deadline: MonotonicTime) {
+        slots[index].responseTimeout = slots[index].responseTimeout + (deadline - slots[index].deadline)
+        slots[index].deadline = deadline
+        enter(.ready, index, until: deadline)
+    }
+
     /// Queues a request to be sent at a time, or at its deadline if that is earlier.
     mutating func postpone(_ index: Int, until time: MonotonicTime) {
         enter(.backingOff, index, until: Swift.min(time, slots[index].deadline))

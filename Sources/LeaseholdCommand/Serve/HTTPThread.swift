@@ -55,6 +55,8 @@ struct HTTPThread {
 
     /// Lets the node report its state to the gateway.
     private static func observe(_ configuration: inout ServerConfiguration) -> GatewayConfiguration.Node {
+        let cluster = Monitor(ClusterID.uninitialized)
+        configuration.publishCluster = { id in cluster.withLock { $0 = id } }
         // A deadline passes by itself while the node is stuck or paused. A flag would stay set.
         let readyUntil = Monitor(MonotonicTime.zero)
         let metrics = Monitor((page: MetricsPage(), expiresAt: MonotonicTime.zero))
@@ -63,6 +65,7 @@ struct HTTPThread {
             metrics.withLock { $0 = (page, SystemClocks.monotonic + maxMetricsAge) }
         }
         return GatewayConfiguration.Node(
+            cluster: { cluster.withLock { $0 } },
             isReady: { readyUntil.withLock { SystemClocks.monotonic < $0 } },
             metrics: {
                 let latest = metrics.withLock { $0 }

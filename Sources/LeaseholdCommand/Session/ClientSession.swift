@@ -39,14 +39,14 @@ package struct ClientSession: ~Copyable {
     package init(_ arguments: Arguments, waits: Bool = false) throws(CommandError) {
         let (endpoints, areDefault) = (try arguments.endpoints(), arguments.hasDefaultEndpoints)
         let timeout = try arguments.timeout()
-        var survey: (hasLeader: Bool, first: Endpoint?) = (false, nil)
+        var survey: (chosen: ClusterID?, first: Endpoint?) = (nil, nil)
         do throws(CommandError) {
             survey = try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: areDefault, within: timeout)
         } catch {
             guard waits, error.errorClass == .unavailable, error.code != .wrongCluster else { throw error }
         }
         try self.init(endpoints, timeout, areDefault: areDefault, beginningAt: survey.first)
-        if survey.hasLeader { loop.cores[coreIndex].skipSurvey() }
+        if let chosen = survey.chosen { loop.cores[coreIndex].skipSurvey(choosing: chosen) }
     }
 
     /// Creates a client of the cluster at these endpoints.

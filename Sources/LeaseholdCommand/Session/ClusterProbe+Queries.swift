@@ -48,12 +48,11 @@ extension ClusterProbe {
         try ClusterProbe.ask(.status, at: [endpoint], within: timeout).nodes.first?.status
     }
 
-    /// Returns the clusters of the nodes at these endpoints, as far as they answer in time, and those that have a leader.
+    /// Returns the clusters of the nodes at these endpoints, as far as they answer in time.
     package static func clusters(
         at endpoints: [Endpoint], within timeout: Nanoseconds
-    ) throws(SystemError) -> (all: [FoundCluster], withLeaders: [FoundCluster]) {
-        let probe = try ClusterProbe.ask(.cluster, at: endpoints, within: timeout)
-        return (probe.clusters, probe.clustersWithLeaders)
+    ) throws(SystemError) -> [FoundCluster] {
+        try ClusterProbe.ask(.cluster, at: endpoints, within: timeout).clusters
     }
 }
 
@@ -69,21 +68,25 @@ extension ClusterProbe {
         if let error { throw error }
     }
 
-    /// Throws if the endpoints belong to different clusters with leaders, as far as they answer soon. This is the rule of
-    /// ``ClusterSurvey``, for every command.
-    /// - Returns: Whether one has a leader, and the endpoint to begin with if others belong to a cluster without one.
+    /// Throws if the endpoints belong to different clusters with leaders, as far as they answer soon.
+    /// - Returns: The cluster with a leader, if most endpoints name it. Without that, the client's own survey decides before an
+    ///   acquire. Also the endpoint to begin with, if several clusters have answered.
     static func requireSingleCluster(at endpoints: [Endpoint], areDefault: Bool, within timeout: Nanoseconds)
-        throws(CommandError) -> (hasLeader: Bool, first: Endpoint?)
+        throws(CommandError) -> (chosen: ClusterID?, first: Endpoint?)
     {
-        guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return (false, nil) }
+        guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return (nil, nil) }
         let probe = try askOrFail(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
         // One name may lead to a load balancer, and its next node may accept the identity.
         if endpoints.count > 1, let mistake = probe.mistake(areDefault: areDefault) { throw mistake }
-        let found = (all: probe.clusters, withLeaders: probe.clustersWithLeaders)
-        try requireSingleCluster(found.withLeaders)
-        guard let leading = found.withLeaders.first else { return (false, nil) }
-        let isMixed = found.all.contains { $0.cluster != leading.cluster && $0.cluster != .uninitialized }
-        return (true, isMixed ? leading.endpoint : nil)
+        if let conflict = probe.answers.conflict { throw CommandError(conflict) }
+        let answers = probe.answers.all
+        guard let leading = answers.first(where: \.hasLeader) else { return (nil, nil) }
+        let majority = answers.first { probe.answers.isNamedByMajority($0.cluster, of: probe.addresses) }
+        if majority?.cluster == leading.cluster { return (leading.cluster, nil) }
+        // During an outage of production, a command such as `revoke` must not go to a stranger at one endpoint.
+        if let majority, !probe.predecessors.contains(majority.cluster) { return (nil, Endpoint(majority.address)) }
+        let isMixed = answers.contains { $0.cluster != leading.cluster }
+        return (nil, isMixed ? Endpoint(leading.address) : nil)
     }
 
     /// Throws if there are different clusters. Nodes that belong to none yet are ignored.

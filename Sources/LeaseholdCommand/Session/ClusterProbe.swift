@@ -56,8 +56,12 @@ package struct ClusterProbe: ~Copyable {
     private(set) var nodes: [FoundNode] = []
     /// The clusters of the nodes that completed the handshake, for ``Question/cluster``.
     private(set) var clusters: [FoundCluster] = []
-    /// Those of them that know a leader.
-    private(set) var clustersWithLeaders: [FoundCluster] = []
+    /// The same answers, with the addresses that have failed.
+    private(set) var answers = SurveyAnswers()
+    /// The clusters from whose backups those clusters were restored.
+    private(set) var predecessors: [ClusterID] = []
+    /// The addresses of each endpoint, for the questions that go to all of them.
+    private(set) var addresses: [[String]] = []
     /// The responses to ``Question/initialize(_:)``.
     private(set) var initializeResponses: [InitializeResponse] = []
     private(set) var initializeResponders: [InitializeResponder] = []
@@ -85,6 +89,8 @@ package struct ClusterProbe: ~Copyable {
     private static var connectTimeout: Nanoseconds { .milliseconds(600) }
     /// How long a connected node may take to answer, in addition to the round trips. A suspended process never does.
     private static var answerTimeout: Nanoseconds { .milliseconds(250) }
+    /// How long the other nodes may take to name their cluster once one node has.
+    private static var clusterTimeout: Nanoseconds { .milliseconds(100) }
 
     private init(
         _ question: Question, deadline: MonotonicTime, instance: ClientInstance, certificates: DialCertificates?,
@@ -119,7 +125,8 @@ package struct ClusterProbe: ~Copyable {
             try probe.loop.wait(until: end, into: &probe.events)
             for index in probe.events.indices { probe.handle(probe.events[index]) }
             guard question.asksAllAddresses else { continue }
-            for address in probe.loop.addresses(behind: endpoints.map(\.description)).compactMap({ Endpoint($0) }) {
+            probe.addresses = probe.loop.addresses(behind: endpoints.map(\.description))
+            for address in probe.addresses.joined().compactMap({ Endpoint($0) }) {
                 probe.dial(address, isNamed: false)
             }
         }
@@ -198,6 +205,7 @@ package struct ClusterProbe: ~Copyable {
 
     private mutating func fail(_ index: Int, _ failure: EndpointFailure) {
         failures.append(EndpointFailure(failure.cause, at: targets[index].endpoint.description, failure.detail))
+        answers.recordFailure(at: targets[index].endpoint.description)
         finish(index)
     }
 }
@@ -275,9 +283,10 @@ extension ClusterProbe {
     private mutating func recordCluster(_ hello: ServerHello, _ index: Int) {
         finish(index)
         clusters.append((targets[index].endpoint, hello.cluster))
-        if hello.leader.node != nil { clustersWithLeaders.append((targets[index].endpoint, hello.cluster)) }
+        answers.record(hello.cluster, hasLeader: hello.leader.node != nil, at: targets[index].endpoint.description)
+        predecessors.append(hello.predecessor)
         guard clusters.count == 1 else { return }
-        let end = SystemClocks.monotonic + ClusterSurvey.timeout
+        let end = SystemClocks.monotonic + Self.clusterTimeout
         for other in targets.indices { targets[other].answerDeadline = end }
     }
 

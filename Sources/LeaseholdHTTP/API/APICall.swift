@@ -107,6 +107,7 @@ struct APICall: HTTPCall {
                     ("cluster", .string(core.clusterID.description)),
                     ("log_time", .decimalString(core.newestLogTime.rawValue)),
                     ("has_leader", .bool(status.leader != nil)),
+                    ("predecessor", core.predecessorJSON),
                     ("outage", .nullable(outage.map { .string($0.message) })),
                 ]))
         case (.records(let read), .records(let found)): return try response(to: read, found.page)

@@ -149,7 +149,7 @@ enum APISchema: String, CaseIterable {
         case .cluster:
             .object([
                 "cluster": .one(.clusterID), "log_time": .one(.decimal), "has_leader": .boolean,
-                "outage": .string.orNull,
+                "predecessor": .nullable(.clusterID), "outage": .string.orNull,
             ])
         case .clusterStatus:
             .object([

@@ -84,11 +84,16 @@ extension HTTPResponse {
     /// Adds what a caller needs for its next request ID, once a client has reached its cluster.
     /// - Parameter core: It is not changed. A driver would copy it for a borrow.
     mutating func addClusterFields(of core: inout ClientCore) {
-        guard core.clusterID != .uninitialized else { return }
+        guard core.hasReachedCluster else { return }
         fields.reserveCapacity(fields.count + 2)
         fields.append(("Leasehold-Cluster", core.clusterID.description))
         fields.append(("Leasehold-Log-Time", String(core.newestLogTime.rawValue)))
     }
+}
+
+extension ClientCore {
+    /// The value of the key `predecessor`.
+    var predecessorJSON: JSON { predecessorID == .uninitialized ? .null : .string(predecessorID.description) }
 }
 
 /// Performs a call only if this server belongs to the cluster that the caller has named.
@@ -134,12 +139,11 @@ struct ClusterCheckedCall: HTTPCall {
         let answer: RequestAnswer
         do throws(HTTPError) { answer = try channel.answer(result) } catch { return error }
         let hasLeader = if case .status(let status) = answer { status.leader != nil } else { false }
-        let predecessor = core.predecessorID == .uninitialized ? JSON.null : .string(core.predecessorID.description)
         return HTTPError(
             ErrorReport(
                 .wrongCluster,
                 "nothing was done: this server belongs to cluster \(core.clusterID), not to \(cluster); check the address",
-                details: [("has_leader", .bool(hasLeader)), ("predecessor", predecessor)]))
+                details: [("has_leader", .bool(hasLeader)), ("predecessor", core.predecessorJSON)]))
     }
 
     func undo(_ core: inout ClientCore, now: MonotonicTime) { call.undo(&core, now: now) }

@@ -31,6 +31,9 @@ package struct Server: ~Copyable {
     let takeRefusedClients: (@Sendable () -> RefusedClients)?
     let backupProblem: (@Sendable () -> Problem?)?
     var audit: AuditWriter?
+    private let clusterReceiver: (@Sendable (ClusterID) -> Void)?
+    /// The ID that was last passed to ``clusterReceiver``.
+    private var publishedCluster: ClusterID?
     private let readinessReceiver: (@Sendable (MonotonicTime) -> Void)?
     private let stateBytesReceiver: (@Sendable (Int) -> Void)?
     /// The time that was last passed to ``readinessReceiver``.
@@ -80,6 +83,7 @@ package struct Server: ~Copyable {
         publishHTTPCertificates = configuration.publishHTTPCertificates
         self.audit = audit
         acceptsPlaintext = configuration.acceptsPlaintext
+        clusterReceiver = configuration.publishCluster
         readinessReceiver = configuration.publishReadiness
         stateBytesReceiver = configuration.publishStateBytes
         metricsReceiver = configuration.publishMetrics
@@ -250,6 +254,7 @@ package struct Server: ~Copyable {
             try restartIfRestored()
             replica.endTurn(now: now)
             stopListeningIfStopping()
+            publishCluster()
             performEffects()
             publishReadiness()
             if now.monotonic >= nextMetrics { publishMetrics(now) }
@@ -263,6 +268,11 @@ package struct Server: ~Copyable {
         guard isListening, stopRequestCount > 0, !replica.acceptsConnections else { return }
         isListening = false
         loop.stopListening()
+    }
+
+    private mutating func publishCluster() {
+        let cluster = replica.cluster
+        if exchange(&publishedCluster, with: cluster) != cluster { clusterReceiver?(cluster) }
     }
 
     private mutating func publishReadiness() {

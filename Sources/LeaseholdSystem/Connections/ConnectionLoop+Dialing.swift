@@ -47,11 +47,13 @@ extension ConnectionLoop {
         }
     }
 
-    /// The IP addresses, with their ports, of those endpoints whose last lookup has found several. A dial of such a name
-    /// reaches only one of them.
-    package func addresses(behind endpoints: [String]) -> [String] {
-        endpoints.compactMap { Endpoint($0).flatMap(addressCache.knownAddresses) }.filter { $0.count > 1 }
-            .flatMap { $0.compactMap(\.text) }
+    /// The addresses of each endpoint. If its last lookup has found several IP addresses, these are listed with their ports,
+    /// because a dial of the name reaches only one of them. Otherwise the endpoint itself is its only address.
+    package func addresses(behind endpoints: [String]) -> [[String]] {
+        endpoints.map { endpoint in
+            let known = Endpoint(endpoint).flatMap(addressCache.knownAddresses) ?? []
+            return known.count > 1 ? known.compactMap(\.text) : [endpoint]
+        }
     }
 
     /// Continues a dial without its lookup. Returns false if no addresses are known.

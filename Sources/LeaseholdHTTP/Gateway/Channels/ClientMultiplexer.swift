@@ -75,10 +75,11 @@ package struct ClientMultiplexer {
     var channels: [Channel] = []
     var freeChannels: [Int] = []
     var lastDialTag: UInt64 = 0
-    /// Whether a client has passed its survey. That counts for all, because they share their connections.
-    package private(set) var hasSurveyed = false
-    /// See ``ClientCore/surveyAddresses(_:)``. The driver updates them until ``hasSurveyed`` is true.
-    package var surveyAddresses: [String] = []
+    /// The cluster of all clients: that of the gateway's node, or the one that a survey has chosen. Nil until then.
+    package private(set) var cluster: ClusterID?
+    private var isPinned = false
+    /// See ``ClientCore/surveyAddresses(_:)``. The driver updates them while ``cluster`` is nil.
+    package var surveyAddresses: [[String]]
     private var ownDials: [(tag: UInt64, endpoint: EndpointID)] = []
     private var ownConnections: [ConnectionID] = []
     /// The clients whose events wait, the next one first.
@@ -90,6 +91,30 @@ package struct ClientMultiplexer {
 
     package init(endpoints: [String], watchedBytesPerTurn: Int = HTTPLimits.watchedBytesPerTurn) {
         (self.endpoints, self.watchedBytesPerTurn) = (endpoints, watchedBytesPerTurn)
+        surveyAddresses = endpoints.map { [$0] }
+    }
+
+    // MARK: The cluster
+
+    /// Makes all clients use the cluster of the gateway's node, and no other. The driver calls this before each run.
+    ///
+    /// The endpoints come from the node's list, which may name a machine of another cluster. So they must not decide.
+    /// - Parameter nodeCluster: Uninitialized while the node is starting or empty. The gateway then serves no cluster.
+    package mutating func pin(to nodeCluster: ClusterID) {
+        isPinned = true
+        setCluster(nodeCluster)
+    }
+
+    private mutating func setCluster(_ new: ClusterID) {
+        guard new != cluster else { return }
+        cluster = new
+        for client in cores.indices { passCluster(to: client) }
+    }
+
+    private mutating func passCluster(to client: Int) {
+        guard let cluster else { return }
+        if isPinned { cores[client].pin(to: cluster) } else { cores[client].skipSurvey(choosing: cluster) }
+        schedule.schedule(client)
     }
 
     // MARK: Clients
@@ -106,6 +131,7 @@ package struct ClientMultiplexer {
             cores.append(core)
             clients.append(Client(proof: proof, generation: 0))
         }
+        passCluster(to: index)
         schedule.schedule(index)
     }
 
@@ -143,10 +169,10 @@ package struct ClientMultiplexer {
         // The second pass sends the hellos of the channels that the first one has asked for.
         for _ in 0..<2 {
             while let client = schedule.takeNext() {
-                if hasSurveyed { cores[client].skipSurvey() } else { cores[client].surveyAddresses(surveyAddresses) }
+                if cluster == nil { cores[client].surveyAddresses(surveyAddresses) }
                 if cores[client].needsNonce { cores[client].setNonce(nonce()) }
                 cores[client].endTurn(now: now)
-                hasSurveyed = cores[client].hasSurveyed
+                if cluster == nil, cores[client].hasSurveyed { setCluster(cores[client].clusterID) }
                 schedule.setDeadline(cores[client].deadline, of: client)
                 performEffects(of: client, now)
                 usedClients.append(client)
@@ -182,7 +208,9 @@ package struct ClientMultiplexer {
             let effect = cores[client].context.effects[clients[client].performedEffects]
             clients[client].performedEffects += 1
             switch effect {
-            case .completed, .leaseChanged, .watchUpdated, .clusterChanged: events.append((client, effect))
+            case .completed, .leaseChanged, .watchUpdated: events.append((client, effect))
+            // After a restore, the clients of further identities begin in the new cluster.
+            case .clusterChanged(let old, let new): if old == cluster, !isPinned { cluster = new }
             case _ where client == Self.own: performOwnEffect(effect)
             case .dial(let endpoint, let address): requestChannel(to: address, for: endpoint, of: client, now)
             // The dial is skipped when its turn comes.

@@ -8,7 +8,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.fault_proxy import DROP
+from harness.fault_proxy import DROP, FaultProxy
 from harness.gateway import SecureCluster, start_http
 from harness.network import Names
 from harness.ports import free_base
@@ -16,10 +16,10 @@ from harness.relay import Relay
 from harness.timing import wait_for
 
 
-def check_refused(lab, call, *addresses):
+def check_refused(lab, call, *addresses, code="wrong_cluster"):
     wait_for(lambda: call.done or call.tenures, 30, "the end of the acquire")
     assert not call.tenures, "the work has started beside another cluster"
-    error = call.error("wrong_cluster")
+    error = call.error(code)
     assert "different clusters" in error["message"], error
     # A node that answers late is left out. The error of the Swift SDK has no addresses.
     assert lab.library.name == "swift" or sum(address in error["message"] for address in addresses) >= 2, error
@@ -61,7 +61,7 @@ def test_rule21_endpoints_of_different_clusters_start_no_work(lab):
         assert not line.value(None, "get", lab.name)["holders"], "a cluster has granted the lease"
     for cluster in others:
         cluster.nodes[1].kill()
-    candidate.started()
+    candidate.started(seconds=45)
 
 
 @pytest.mark.for_run
@@ -82,16 +82,55 @@ def test_rule21_addresses_of_one_name_must_belong_to_one_cluster(lab, namespace,
         check_refused(lab, driver.hold(lab.name), *hosts)
 
 
-def test_rule21_cluster_without_a_leader_stops_no_work(lab):
-    other = start_http(lab.stage, nodes=3)
+def start_remnant(stage):
+    """Returns the last node of a cluster of three."""
+    cluster = start_http(stage, nodes=3)
     for number in (2, 3):
-        other.nodes[number].kill()
-    wait_for(lambda: (other.nodes[1].status() or {"leader": True})["leader"] in (0, None), 30, "the loss of the leader")
+        cluster.nodes[number].kill()
+    wait_for(lambda: (cluster.nodes[1].status() or {"leader": True})["leader"] in (0, None), 30, "the loss of the leader")
     # A server can take 2 s to notice that.
     time.sleep(2)
+    return cluster.nodes[1]
+
+
+@pytest.mark.for_run
+def test_rule21_cluster_without_a_leader_stops_no_work(lab):
+    lab.cluster = start_http(lab.stage, nodes=3)
+    addresses = lab.addresses([start_remnant(lab.stage), lab.cluster.nodes[1], lab.cluster.nodes[2]])
     # Each client begins at a random endpoint.
     for number in range(5):
-        lab.start(lab.addresses([other.nodes[1], lab.cluster.nodes[1]])).hold(f"{lab.name}/{number}").started()
+        lab.start(addresses, timeout=5).hold(f"{lab.name}/{number}").started()
+
+
+@pytest.mark.for_run
+def test_rule21_stranger_grants_nothing_while_production_is_late(lab):
+    lab.cluster = start_http(lab.stage, nodes=3)
+    production = lab.proxy()
+    stranger = FaultProxy("127.0.0.9", start_http(lab.stage), lab.library.is_native)
+    with contextlib.closing(stranger):
+        production.silence()
+        addresses = production.addresses[:2] + stranger.addresses
+        call = lab.start(addresses).hold(lab.name)
+        wait_for(lambda: stranger.connections, 30, "a connection to the stranger")
+        time.sleep(0.6)
+        production.heal()
+        check_refused(lab, call, *addresses)
+
+
+@pytest.mark.for_run
+def test_rule21_client_waits_beside_a_stranger_while_production_has_no_leader(lab):
+    production = start_remnant(lab.stage).cluster
+    addresses = lab.addresses([production.nodes[1], production.nodes[2], lab.cluster.nodes[1]])
+    check_refused(lab, lab.start(addresses, timeout=3).hold(lab.name), *addresses, code="unreachable")
+
+
+@pytest.mark.for_run
+def test_rule21_one_reachable_endpoint_is_enough_for_a_short_wait(lab):
+    silent = lab.proxy("127.0.0.8"), lab.proxy("127.0.0.9")
+    for proxy in silent:
+        proxy.silence()
+    addresses = [proxy.addresses[0] for proxy in silent] + lab.addresses()[:1]
+    lab.start(addresses).hold(lab.name, wait=1.5).started()
 
 
 def test_rule21_endpoint_of_another_cluster_grants_nothing(lab):
@@ -130,7 +169,9 @@ def test_rule21_candidate_follows_a_restore_at_one_of_three_endpoints(lab, survi
     for number in (1, 2) if survivor else (1, 2, 3):
         lab.cluster.nodes[number].kill()
     restore(lab.cluster.nodes[1], file)
+    newcomer = lab.start().lead(f"{lab.name}/new", ttl=3)
     assert candidate.started(seconds=45).token > int(holder["token"])
+    newcomer.started(seconds=45)
 
 
 def test_rule21_client_follows_no_restore_while_the_old_cluster_leads(lab):

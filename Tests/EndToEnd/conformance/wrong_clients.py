@@ -457,7 +457,7 @@ WRONG_CLIENTS = [
         "rule21_ignores_its_survey",
         "rule21_endpoints_of_different_clusters_start_no_work",
         "the work has started beside another cluster",
-        [(SURVEY, "len(self._names_by_cluster) == 1", "True")],
+        [(SURVEY, "self._find_obstacle(first, has_majority)", "None")],
     ),
     WrongClient(
         "rule21_asks_one_address_of_a_name",
@@ -470,7 +470,19 @@ WRONG_CLIENTS = [
         "rule21_counts_a_cluster_without_a_leader",
         "rule21_cluster_without_a_leader_stops_no_work",
         "different clusters",
-        [(SURVEY, "if report.has_leader:", "if True:")],
+        [(SURVEY, "if has_majority:", "if False:")],
+    ),
+    WrongClient(
+        "rule21_takes_silence_for_agreement",
+        "rule21_stranger_grants_nothing_while_production_is_late",
+        "the work has started beside another cluster",
+        [(SURVEY, "_MAX_SILENCE = 2.0", "_MAX_SILENCE = 0.1")],
+    ),
+    WrongClient(
+        "rule21_ignores_a_cluster_without_a_leader",
+        "rule21_client_waits_beside_a_stranger_while_production_has_no_leader",
+        "the work has started beside another cluster",
+        [(SURVEY, "if has_majority:", "if True:")],
     ),
     WrongClient(
         "rule21_needs_a_majority_after_a_restore",

@@ -6,7 +6,6 @@ import (
 	"net/http/httptrace"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -245,6 +244,8 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 		if failure != nil {
 			isOutage := failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown || failure.isLeaderless()
 			r.report.hasLeader, r.report.predecessor = !isOutage && leaderError(resp) == nil, failure.predecessor
+		} else if r.path == "cluster" {
+			r.report.predecessor = predecessorOf(resp)
 		}
 		isUndecided := r.adoptsNoCluster && c.cluster.current() == ""
 		if !isUndecided && !c.cluster.recordReport(r.report, c.now()) {
@@ -264,7 +265,7 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 	case failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown:
 		// The message of the node advises callers that retry by hand.
 		failure = unreachableError(rankNoLeader, "%s has no answer from a leader", endpoint.url)
-	case failure.Code == ErrTLSRequired && !strings.Contains(failure.Message, "credential"):
+	case failure.Code == ErrTLSRequired && c.config.CredentialFile == "":
 		// The node does not know the settings of the library. Its advice to revoke an exposed credential must stay.
 		failure = endpoint.tlsRequiredError("%s accepts only TLS")
 	case failure.Class == ClassUnknown:

@@ -68,6 +68,15 @@ type request struct {
 func (c *Client) send(ctx context.Context, r *request) error {
 	timeout := cmp.Or(r.timeout, c.config.RequestTimeout)
 	r.silence = max(minSilence, min(cmp.Or(r.silence, maxSilence), timeout/4))
+	if r.path == "acquire" && !c.survey.hasPassed.Load() {
+		timeLeft, failure := c.awaitSurvey(ctx, r, timeout)
+		if ctx.Err() != nil {
+			return contextError(ctx)
+		} else if failure != nil {
+			return failure
+		}
+		timeout = timeLeft
+	}
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
@@ -139,11 +148,6 @@ func (c *Client) sendInTurn(ctx context.Context, r *request) *Error {
 
 // prepare chooses the cluster of a request, and gives a change its ID.
 func (c *Client) prepare(ctx context.Context, r *request) *Error {
-	if r.path == "acquire" && !c.survey.hasPassed.Load() {
-		if failure := c.awaitSurvey(ctx, r.silence); failure != nil {
-			return failure
-		}
-	}
 	id, logTime, isFresh := c.cluster.newestLogTime(c.now())
 	if r.isChange && !isFresh {
 		probe := clusterRequest()

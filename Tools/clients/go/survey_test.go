@@ -9,24 +9,26 @@ import (
 	"time"
 )
 
-func TestAcquiresShareOneSurveyThatWaitsBrieflyForASilentNode(t *testing.T) {
+func TestAcquiresShareOneSurveyThatEndsWhenMostEndpointsAgree(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		f.setRule(func(r fakeRequest) *fakeReply { return map[string]*fakeReply{"c": {}}[r.node] })
 		go client.WithLease(t.Context(), "y", Options{}, noWork)
 		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
-		expect(t, "delay", f.received("acquire")[0].at, surveyGrace)
+		expect(t, "delay", f.received("acquire")[0].at, 0)
 		time.Sleep(2 * time.Second)
 		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
-		expect(t, "two probes and one survey", len(f.received("cluster")), 2+3)
+		expect(t, "two probes and one survey", len(f.received("cluster")) <= 2+3, true)
 	})
 }
 
-func TestDifferentClustersStopAcquiresUntilOnlyOneHasALeader(t *testing.T) {
+func TestDifferentClustersStopAcquiresUntilTheOtherHasBeenGoneForTenSeconds(t *testing.T) {
 	for _, endpoints := range [][]string{{"http://a", "http://b"}, {"http://a+b"}} {
 		simulateAt(t, endpoints, func(t *testing.T, client *Client, f *fakeCluster) {
 			f.clusters = map[string]int{"b": 2}
 			f.setRule(func(r fakeRequest) *fakeReply {
-				if r.node == "b" && r.at >= time.Minute {
+				if r.node == "b" && r.at >= 2*time.Minute {
+					return &fakeReply{}
+				} else if r.node == "b" && r.at >= time.Minute {
 					return &fakeReply{status: 200, body: `{"has_leader": false}`}
 				}
 				return nil
@@ -36,9 +38,37 @@ func TestDifferentClustersStopAcquiresUntilOnlyOneHasALeader(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 			expectError(t, client.Lead(t.Context(), "x", LeadOptions{}, noWork), nil)
-			expect(t, "waited", f.received("acquire")[0].at >= time.Minute, true)
+			expect(t, "waited", f.received("acquire")[0].at >= 2*time.Minute+5*time.Second, true)
 		})
 	}
+}
+
+func TestSilentMajorityCostsTwoSecondsEvenWithAShortWait(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply { return map[string]*fakeReply{"b": {}, "c": {}}[r.node] })
+		expectError(t, client.WithLease(t.Context(), "x", Options{Wait: time.Millisecond}, noWork), nil)
+		expect(t, "delay", f.received("acquire")[0].at, surveySilence)
+	})
+}
+
+func TestPredecessorStopsCountingAfterTenSecondsWithoutALeader(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.clusters = map[string]int{"a": 2}
+		f.setRule(func(r fakeRequest) *fakeReply {
+			if r.node != "a" {
+				return &fakeReply{status: 200, body: `{"has_leader": false}`}
+			} else if r.route == "cluster" {
+				return &fakeReply{status: 200, body: `{"predecessor": "00000000000000000000000000000001"}`}
+			}
+			return nil
+		})
+		err := client.WithLease(t.Context(), "x", Options{}, noWork)
+		if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "different clusters") {
+			t.Errorf("got %v", err)
+		}
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
+		expect(t, "delay", f.received("acquire")[0].at, replacementDelay)
+	})
 }
 
 func TestReusedRequestIDIsReplacedAndKeepsItsNonce(t *testing.T) {

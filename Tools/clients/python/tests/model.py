@@ -125,7 +125,8 @@ class Cluster:
         return 200, answer
 
     def cluster(self):
-        return 200, {"cluster": self.id, "log_time": str(int(self.now)), "has_leader": self.has_leader}
+        identity = {"cluster": self.id, "predecessor": self.predecessor}
+        return 200, {**identity, "log_time": str(int(self.now)), "has_leader": self.has_leader}
 
     def lease(self, name):
         holders = [

@@ -275,10 +275,10 @@ class SurveyTests(WorldTest):
         super().setUp()
         self.other = Cluster("two")
 
-    def test_acquires_share_one_survey_that_waits_briefly_for_a_silent_node(self):
+    def test_acquires_share_one_survey_that_ends_when_most_endpoints_agree(self):
         self.world.nodes[2] = self.world.silent
         for ticket in [self.start(name) for name in "abc"]:
-            self.assertAlmostEqual(self.finish(ticket).time, 1000.13)
+            self.assertAlmostEqual(self.finish(ticket).time, 1000.03)
         self.hold("d")
         self.assertEqual([attempt.is_aborted for attempt in self.world.survey_attempts], [False, False, True])
 
@@ -287,22 +287,48 @@ class SurveyTests(WorldTest):
         self.hold()
         self.assertEqual(self.world.survey_attempts, [])
 
-    def test_different_clusters_stop_acquires_until_one_is_left(self):
-        self.world.nodes[2] = self.world.of_cluster(self.other)
+    def test_silent_majority_costs_two_seconds_even_with_a_short_wait(self):
+        self.world.nodes[1:] = [self.world.silent] * 2
+        result = self.finish(self.start(wait=0.1))
+        self.assertIsNone(result.error)
+        self.assertAlmostEqual(result.time, 1002, delta=0.1)
+
+    def test_different_clusters_stop_acquires_until_most_endpoints_name_the_only_leader(self):
+        self.world.nodes[0] = self.world.of_cluster(self.other)
         error = self.finish(self.start()).error
         self.assertEqual(error.code, "wrong_cluster")
-        self.assertRegex(error.message, "different clusters.*one at http://node0, http://node1; two at http://node2")
+        self.assertRegex(error.message, "different clusters.*one at http://node1, http://node2; two at http://node0")
         self.assertEqual(self.call("POST", "acquire", {"name": "a"}).error.code, "wrong_cluster")
         standbys = [self.start(str(number), wait=math.inf) for number in range(20)]
         self.world.run(30)
         self.assertEqual(self.sent("acquire"), [])
         self.assertLessEqual(len(self.world.survey_attempts), 3 * 31)
-        self.world.cluster.has_leader = False
+        self.other.has_leader = False
         self.assertIsNone(self.finish(standbys[0], 3).error)
-        self.assertEqual(self.world.cluster.executed, [])
+        self.assertEqual(self.other.executed, [])
+
+    def test_stranger_grants_nothing_while_production_has_no_leader_or_restarts(self):
+        self.world.nodes[0] = self.world.of_cluster(self.other)
+        self.world.cluster.has_leader = False
+        error = self.finish(self.start()).error
+        self.assertEqual(error.code, "unreachable")
+        self.assertIn("different clusters", error.message)
+        self.start(wait=math.inf)
+        self.world.run(60)
+        self.world.nodes[1:] = [self.world.refusing] * 2
+        self.world.run(5)
+        self.assertEqual(self.sent("acquire"), [])
+
+    def test_predecessor_stops_counting_after_ten_seconds_without_a_leader(self):
+        self.world.nodes[0] = self.world.of_cluster(Cluster("restored", predecessor="one"))
+        self.world.cluster.has_leader = False
+        standby = self.start(wait=math.inf)
+        self.world.run(10)
+        self.assertEqual(self.sent("acquire"), [])
+        self.assertIsNone(self.finish(standby, 3).error)
 
     def test_survey_follows_an_outage(self):
-        self.world.nodes[2] = self.world.of_cluster(self.other)
+        self.world.nodes[1] = self.world.of_cluster(self.other)
         self.world.cluster.has_leader = self.other.has_leader = False
         self.assertEqual(self.finish(self.start()).error.code, "unreachable")
         self.world.cluster.has_leader = self.other.has_leader = True

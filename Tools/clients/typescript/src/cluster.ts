@@ -30,6 +30,7 @@ export function parseReport(endpoint: number, response: Response): ClusterReport
     id: asString(body.cluster),
     logTime: asBigInt(body.log_time),
     hasLeader: body.has_leader !== false,
+    predecessor: body.predecessor,
   };
 }
 

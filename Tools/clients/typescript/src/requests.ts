@@ -111,7 +111,7 @@ export class Requests implements Network {
     const probeOptions = { deadline, signal, silenceMs, isBackground, beforeAttempt };
     if (request.path === "acquire" && !this.#survey.hasPassed) {
       // An ordinary request comes first, so that an outage or a wrong setting has its usual error.
-      await this.#survey.join(await this.#findLeader(probeOptions), deadline, signal);
+      return this.#change(request, await this.#survey.pass(() => this.#findLeader(probeOptions), deadline, signal));
     }
     if (!this.cluster.hasFreshLogTime(this.clock.now())) await this.probe({ ...probeOptions, allowsEarlyAttempt });
     const instance = (isRenumbered ? undefined : series?.instance) ?? this.#instance;

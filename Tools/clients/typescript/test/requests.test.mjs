@@ -136,7 +136,7 @@ test("a series of changes keeps its instance", async () => {
   assert.equal(instancesOf(sent)[3], instancesOf(sent)[0]);
 });
 
-test("acquires share one survey that waits 100 ms for a silent node", async () => {
+test("acquires share one survey that ends when most endpoints agree", async () => {
   const { clock, sent, surveyed, session } = fakeSession(() => ({}), {
     clusterAt: (node) => (node === 2 ? SILENT : {}),
   });
@@ -145,22 +145,49 @@ test("acquires share one survey that waits 100 ms for a silent node", async () =
   await session.requests.send(acquire);
   assert.deepEqual(
     sent.map(({ at }) => at),
-    [100, 100, 100, 5000],
+    [0, 0, 0, 5000],
   );
   assert.deepEqual(surveyed, [0, 1, 2]);
 });
 
 test("different clusters stop acquires until only one has a leader", async () => {
   let hasLeader = true;
-  const clusterAt = (node) => (node === 2 ? { cluster: "c2" } : { has_leader: hasLeader });
+  const clusterAt = (node) => (node === 0 ? { cluster: "c2", has_leader: hasLeader } : {});
   const { clock, sent, surveyed, session } = fakeSession(() => ({}), { clusterAt });
-  const message = /different clusters.*c1 at node-0, node-1; c2 at node-2/;
+  const message = /different clusters.*c1 at node-1, node-2; c2 at node-0/;
   for (const _ of [1, 2]) await assert.rejects(session.requests.send(acquire), { code: "wrong_cluster", message });
   assert.deepEqual([sent.length, surveyed.length], [0, 3]);
   hasLeader = false;
   await clock.advance(1000);
   await session.requests.send(acquire);
-  assert.equal(sent[0].headers["Leasehold-Cluster"], "c2");
+  assert.equal(sent[0].headers["Leasehold-Cluster"], "c1");
+});
+
+test("a silent majority costs 2 s, even with a shorter deadline", async () => {
+  const { clock, sent, session } = fakeSession(() => ({}), { clusterAt: (node) => (node === 0 ? {} : SILENT) });
+  const outcome = observe(session.requests.send({ ...acquire, deadline: 1000 }));
+  await clock.advance(5000);
+  assert.deepEqual([sent[0].at, outcome.error], [2000, undefined]);
+});
+
+test("a stranger grants nothing while production has no leader or restarts", async () => {
+  let production = { has_leader: false };
+  const clusterAt = (node) => (node === 0 ? { cluster: "c2" } : production);
+  const { clock, sent, session } = fakeSession(() => ({}), { clusterAt });
+  const outcome = observe(session.requests.send({ ...acquire, deadline: 35_000 }));
+  await clock.advance(30_000);
+  production = REFUSED;
+  await clock.advance(5000);
+  assert.deepEqual([sent, outcome.error.code], [[], "unreachable"]);
+  assert.match(outcome.error.message, /different clusters/);
+});
+
+test("a predecessor stops counting after 10 s without a leader", async () => {
+  const clusterAt = (node) => (node === 0 ? { cluster: "c2", predecessor: "c1" } : { has_leader: false });
+  const { clock, sent, session } = fakeSession(() => ({}), { clusterAt });
+  observe(session.requests.send({ ...acquire, deadline: 20_000 }));
+  await clock.advance(20_000);
+  assert.equal(sent[0].at, 10_000);
 });
 
 test("requests beyond the limit wait, and keep their timeout", async () => {

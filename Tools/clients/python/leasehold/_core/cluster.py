@@ -27,7 +27,8 @@ class ClusterReport(NamedTuple):
 def parse_report(endpoint: int, response: Response) -> ClusterReport:
     """Reads the answer to `GET cluster`."""
     body = response.json()
-    return ClusterReport(endpoint, str(body["cluster"]), int(body["log_time"]), body.get("has_leader") is not False)
+    has_leader = body.get("has_leader") is not False
+    return ClusterReport(endpoint, str(body["cluster"]), int(body["log_time"]), has_leader, body.get("predecessor"))
 
 
 class ClusterView:

@@ -192,7 +192,8 @@ class RequestTable:
         self._lanes: dict[str, _Lane] = collections.defaultdict(_Lane)
         self._early = EarlyAttempts()
         self._search: Request | None = None
-        self._waiting_for_survey: list[Request] = []
+        #: Each has the time since which it waits.
+        self._waiting_for_survey: list[tuple[Request, float]] = []
         self._are_urls = are_urls
         self._has_node_answered = False
         self._endpoint_logs = [FailureLog() for _ in endpoints]
@@ -372,11 +373,19 @@ class RequestTable:
         requests, self._waiting_for_survey = self._waiting_for_survey, []
         if self.survey.has_passed:
             self.cluster.record_report(report, now)
-        for request in requests:
-            if self.survey.conflict:
-                self.fail(request, LeaseholdError("wrong_cluster", self.survey.conflict), now)
-            elif request in self._requests:
+        obstacle = self.survey.obstacle
+        for request, since in requests:
+            if request not in self._requests:
+                continue
+            if obstacle is None:
+                # A round may take longer than a short wait allows, so its time does not count.
+                request.deadline += now - since
                 self._schedule(request, now)
+            elif obstacle.code == "wrong_cluster" or self.survey.next_round_at >= request.deadline:
+                self.fail(request, obstacle, now)
+            else:
+                # The other cluster has no leader. It may be the right one, so the request waits as in any outage.
+                self._schedule(request, self.survey.next_round_at)
 
     def avoid(self, endpoint: int) -> None:
         """Sends later requests to another endpoint first."""
@@ -461,8 +470,8 @@ class RequestTable:
         if self._needs_survey(request):
             self._abort_attempts(request)
             request.last_endpoint = None
-            self._schedule(request, math.inf)
-            self._waiting_for_survey.append(request)
+            self._timers.discard(request)
+            self._waiting_for_survey.append((request, now))
             self.survey.start(value, now)
         elif request.is_probing:
             self._assign_number(request)

@@ -41,10 +41,6 @@ extension Replica {
     package var dateCorrection: Nanoseconds { health.date.correction }
     /// The random number of this start, as other nodes know it.
     package var process: Incarnation { automation.value.process }
-    /// The highest batch that this node has seen of each other member's directory.
-    package var seenBatches: [(directory: Incarnation, batch: UInt64)] {
-        peers.links.compactMap { link in link.evidence.map { ($0.incarnation, $0.batch) } }
-    }
     /// The connection over which messages are sent to a node.
     package func peerConnection(to node: NodeID) -> ConnectionID? { peers.connection(to: node) }
     /// The nodes to which messages can be sent.

@@ -5,8 +5,6 @@ final class HTTPScene {
     unowned let world: World
     let plan: HTTPPlan
     var checks: HTTPChecks
-    /// The gateways of the nodes, in their order.
-    private var nodeGateways: [SimulatedGateway] = []
     private var separateGateways: [SimulatedGateway] = []
     /// Proxies and programs.
     private var processes: [HTTPProcess] = []
@@ -17,15 +15,12 @@ final class HTTPScene {
         (self.world, self.plan, checks) = (world, plan, HTTPChecks(plan))
     }
 
-    /// The gateway in the process of a node.
-    func gateway(in process: SimulatedProcess) -> SimulatedGateway? { nodeGateways.first { $0.node === process } }
-
     /// Adds and starts all processes. Two instances of each program compete for one lease.
     func start() {
         let machines = (0..<2).map { $0 < world.clients.count ? world.clients[$0] : nil }
-        nodeGateways = world.nodes.map { SimulatedGateway(beside: $0, in: world) }
+        world.httpPorts = world.nodes.map { SimulatedGateway(beside: $0, in: world) }
         separateGateways = machines.map { SimulatedGateway(beside: $0, in: world) }
-        let (nodes, local) = (nodeGateways.map(publicAddress), separateGateways.map(publicAddress))
+        let (nodes, local) = (world.httpPorts.map(publicAddress), separateGateways.map(publicAddress))
         for (number, gateway) in separateGateways.enumerated() {
             processes.append(LibraryClient(number, addresses: nodes, beside: gateway, in: self))
             processes.append(ConsulLock(number, address: local[number], beside: gateway, in: self))
@@ -43,10 +38,10 @@ final class HTTPScene {
             processes.append(PollingScript(address: local[0], beside: separateGateways[0], in: self))
         }
         // Traces number these processes like clients.
-        for process in nodeGateways + separateGateways + processes as [SimulatedProcess] {
+        for process in world.httpPorts + separateGateways + processes as [SimulatedProcess] {
             world.record(.log, process.processIndex) { "is \(process.label)" }
         }
-        for gateway in nodeGateways + separateGateways where gateway.node?.isUp != false { gateway.start() }
+        for gateway in world.httpPorts + separateGateways where gateway.node?.isUp != false { gateway.start() }
         for process in processes { process.start() }
         check()
     }
@@ -63,18 +58,21 @@ final class HTTPScene {
     func stop() {
         world.http = nil
         for process in processes { process.stop() }
-        for gateway in nodeGateways + separateGateways { gateway.stop() }
+        for gateway in exchange(&world.httpPorts, with: []) + separateGateways { gateway.stop() }
     }
 
     private func check() {
         checks.checkWaiters(&world.findings)
         checks.checkReadiness(of: separateGateways, world)
-        for gateway in nodeGateways where plan.checksProgress { gateway.checkBlockingAcquires() }
+        for gateway in world.httpPorts where plan.checksProgress { gateway.checkBlockingAcquires() }
         world.schedule(after: Self.checkInterval) { [unowned world] in world.http?.check() }
     }
 }
 
 extension World {
+    /// The gateway in the process of a node.
+    func httpPort(of process: SimulatedProcess) -> SimulatedGateway? { httpPorts.first { $0.node === process } }
+
     /// Adds and starts the gateways and their clients, if the plan has them.
     func addHTTP() {
         http = plan.http.map { HTTPScene($0, in: self) }

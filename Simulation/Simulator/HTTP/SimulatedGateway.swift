@@ -57,8 +57,9 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         world.prepareStart(of: self)
         pausedUntil = node?.pausedUntil ?? 0
         randomSource = world.choices.randomSource(.seed, processIndex, choiceKey)
-        // A node's gateway lists its own node first.
-        let nodes = world.nodes.filter { $0 === node } + world.nodes.filter { $0 !== node }
+        // A node's gateway lists its own node first, and keeps the list with which its process has started.
+        let listed = node?.declared.list.map { world.nodes[$0] } ?? world.nodes
+        let nodes = world.nodes.filter { $0 === node } + listed.filter { $0 !== node }
         let isEncrypted = node != nil && world.plan.identities != nil
         var settings = GatewaySettings(
             endpoints: nodes.map(\.listing.clientAddress),

@@ -12,6 +12,7 @@ final class MachineClient: CoreProcess {
     private static let pause = Nanoseconds.milliseconds(300)
 
     private unowned let scene: MistakeScene
+    private let machine: Int
     /// The requests in flight, with the highest grant before each.
     private var requests: [(handle: RequestHandle, isShared: Bool, floor: MistakeScene.Grant?)] = []
     private var nextRequest = MonotonicTime.zero
@@ -22,6 +23,7 @@ final class MachineClient: CoreProcess {
 
     init(at machine: SimulatedNode, in scene: MistakeScene, _ world: World) {
         self.scene = scene
+        self.machine = machine.processIndex
         super.init(label: "client \(machine.processIndex + 1)", endpoints: [machine.listing.clientAddress], world)
     }
 
@@ -57,8 +59,9 @@ final class MachineClient: CoreProcess {
             let request = requests.remove(at: index)
             if case .notDone(.unreachable(let refusal)) = result, refusal.code == .wrongCluster { isStranded = true }
             guard case .done(.acquired(let claim)) = result, case .holding(let token, _) = claim.status else { return }
-            let grant = MistakeScene.Grant(token: token, cluster: core.clusterID)
-            scene.record(grant, above: request.floor, isShared: request.isShared, by: self)
+            let grant = MistakeScene.Grant(token: token, cluster: core.clusterID, receivedAt: world.now)
+            scene.record(grant, above: request.floor, through: .clientPort(machine), by: self)
+            if request.isShared { scene.checkExclusion(of: grant, by: self) }
             if claim.lease != nil { held = (grant, claim.heldUntil) }
         case .leaseChanged(_, .held(let until)): held?.until = until
         case .leaseChanged(_, .lost):

@@ -1,190 +1,243 @@
-internal import LeaseStateMachine
 internal import LeaseholdBase
-internal import LeaseholdJournal
 internal import LeaseholdReplica
 internal import LeaseholdWire
 internal import Raft
 
 /// Recognizes the cases that `guarantees.md` lists as not guaranteed. Any other second holder or lower token is a bug.
 ///
-/// It asks a node only what it is and what it has seen, never what it concludes from that.
+/// An excuse covers only the clusters that its case concerns. It ends when all machines have one history again.
 struct MistakeOracle {
-    enum Case: String {
-        case unseenRollback = "a rollback that no node sees"
-        case unseenClone = "a clone of the only voter"
-        case unseenDamage = "a damaged state that is used before a majority has compared it"
-        case reinstall = "a reinstall"
-        case unseenRival = "a restored cluster that does not see the other"
-        case returningMajority = "an old majority that returns after the quarantine"
+    enum Excuse: Equatable, CustomStringConvertible {
+        case unseenRollback(ClusterID)
+        case unseenClone(ClusterID)
+        case unseenDamage(ClusterID)
+        case reinstall(ClusterID)
+        case unseenRival(restored: ClusterID, other: ClusterID)
+        case returningMajority(old: ClusterID, restored: ClusterID)
 
-        var concernsTwoClusters: Bool { self == .reinstall || self == .unseenRival || self == .returningMajority }
+        var description: String {
+            switch self {
+            case .unseenRollback: "a rollback that no node sees"
+            case .unseenClone: "a clone of the only voter"
+            case .unseenDamage: "a damaged state that is used before a majority has compared it"
+            case .reinstall: "a reinstall"
+            case .unseenRival: "a restored cluster that does not see the other"
+            case .returningMajority: "an old majority that returns after the quarantine"
+            }
+        }
+
+        /// Whether it explains a contradiction between the grants of two clusters, which may be the same.
+        func covers(_ one: ClusterID, _ other: ClusterID) -> Bool {
+            switch self {
+            case .unseenRollback(let cluster), .unseenClone(let cluster): one == cluster && other == cluster
+            // A damaged node may also have forgotten its quarantine.
+            case .unseenDamage(let cluster): one == cluster || other == cluster
+            case .reinstall(let cluster): (one == cluster) != (other == cluster)
+            case .unseenRival(let first, let second), .returningMajority(let first, let second):
+                (one, other) == (first, second) || (one, other) == (second, first)
+            }
+        }
     }
 
     /// A node that depends on others for a while, with those that have run and reached it so far.
     private struct Watch {
-        let culprit: SimulatedNode
-        let startCount: Int
+        let culprit: NodeProcess
         let endsAt: UInt64
-        var witnesses: [(node: SimulatedNode, startCount: Int)]
+        var witnesses: [NodeProcess]
         let needed: Int
-        let excuse: Case
+        let excuse: Excuse
     }
 
     /// The longest wait at a start, and the founding delay, with the time for a sample.
     private static let startWait: UInt64 = 3_100_000_000
     /// How long a comparison of states may take.
     static let comparisonTime: UInt64 = 5_000_000_000
+    /// After this time with one history, no client relies on a lease of another history.
+    private static let settlingTime = UInt64(MachineClient.ttl.rawValue) + 1_000_000_000
 
-    private(set) var cases: [Case] = []
+    /// The cluster of which the operator has the images and the backup.
+    private var imagedCluster = ClusterID.uninitialized
+    private(set) var excuses: [Excuse] = []
+    /// When excuses have last ended. Earlier tokens may belong to a history that is gone.
+    private(set) var settledAt: UInt64 = 0
+    private var unsettledAt: UInt64 = 0
     private var watches: [Watch] = []
-    /// The directories that have returned to an earlier state, or were cloned.
-    private(set) var copies: [Incarnation] = []
-    private(set) var damaged: [Incarnation] = []
-    private var restored: [ClusterID] = []
-    /// By machine: the nodes of a granting restore that have reached its process since it started with the old data.
+    private var witnessLedger = WitnessLedger()
+    /// The directories that have returned to an earlier state, or whose node's memory was damaged.
+    private var copies: [Incarnation] = []
+    private var damaged: [Incarnation] = []
+    private var withdrawn: [Incarnation] = []
+    /// The clusters that the steps have restored, and those of them that have run while the old cluster had a leader.
+    private(set) var restored: [ClusterID] = []
+    private var mistakenRestores: [ClusterID] = []
+    /// The restored clusters that have been out of quarantine while no other cluster had a leader.
+    private var released: [ClusterID] = []
+    private var grantingClusters: [ClusterID] = []
+    /// By machine: the nodes of a successor that have been able to warn its process ever since it started.
     private var successors: [[SimulatedNode]] = [[], [], [], []]
     /// By machine: since when it has been declared by a node with data that reaches it. Nil if it is not.
     private var declaredSince: [UInt64?] = [nil, nil, nil, nil]
+
+    /// Whether no step has rolled the directory back, damaged the memory of its node, or given that node a reason to withdraw.
+    func isIntact(_ directory: Incarnation) -> Bool {
+        !copies.contains(directory) && !damaged.contains(directory) && !withdrawn.contains(directory)
+    }
+
+    func mayHaveTwoHistories(_ cluster: ClusterID) -> Bool { excuses.contains { $0.covers(cluster, cluster) } }
+
+    // MARK: Steps
+
+    /// What has happened so far was no mistake.
+    mutating func endSetUp(of cluster: ClusterID) {
+        imagedCluster = cluster
+        excuses = []
+        restored = []
+    }
 
     mutating func recordCopy(of directory: Incarnation) { copies.append(directory) }
 
     mutating func recordRestore(_ cluster: ClusterID) { restored.append(cluster) }
 
-    mutating func recordClone(isSoleVoter: Bool) { if isSoleVoter { add(.unseenClone) } }
+    mutating func recordCloneOfSoleVoter(of cluster: ClusterID, _ world: World) { add(.unseenClone(cluster), world) }
+
+    mutating func recordWithdrawal(of directory: Incarnation) { withdrawn.append(directory) }
+
+    mutating func recordGrant(of cluster: ClusterID) {
+        if !grantingClusters.contains(cluster) { grantingClusters.append(cluster) }
+    }
 
     /// An empty node must know of a cluster that has declared it for the whole founding delay.
-    mutating func recordFounding(at node: SimulatedNode, _ world: World) {
+    mutating func recordFounding(of cluster: ClusterID, at node: SimulatedNode, _ world: World) {
         // The name of a clone leads to another machine.
-        let others = node.declared.list.filter { world.nodes[$0].listing.peerAddress != node.listing.peerAddress }
-        let longest = ([node.processIndex] + others).compactMap { declaredSince[$0] }.map { world.now - $0 }.max()
-        if longest ?? 0 < Self.startWait - 200_000_000 { add(.reinstall) }
+        let others = world.ownMachines.filter { node.lists($0) && $0.listing.peerAddress != node.listing.peerAddress }
+        let longest = ([node] + others).compactMap { declaredSince[$0.processIndex] }.map { world.now - $0 }.max()
+        if longest ?? 0 < Self.startWait - 200_000_000 { add(.reinstall(cluster), world) }
     }
 
     mutating func recordDamage(of node: SimulatedNode, _ world: World) {
         guard let own = node.facts else { return }
         damaged.append(own.directory)
-        let judges = world.nodes.filter { other in
-            other.facts.map { $0.cluster == own.cluster && $0.isReady && !damaged.contains($0.directory) } == true
-                && node.lists(other)
+        let judges = world.nodesWithData.filter { other, facts in
+            facts.cluster == own.cluster && facts.hasLeader && !damaged.contains(facts.directory) && node.lists(other)
         }
-        watch(node, by: judges, needed: own.voterCount / 2 + 1, for: Self.comparisonTime, .unseenDamage, world)
+        let majority = own.voterCount / 2 + 1
+        watch(
+            node, by: judges.map(\.node), needed: majority, for: Self.comparisonTime, .unseenDamage(own.cluster), world)
     }
 
     /// Call it before the first turn of the process.
     mutating func recordStart(of node: SimulatedNode, _ world: World) {
-        successors[node.processIndex] = world.nodes.filter { $0.succeeds(node, world) }
+        successors[node.processIndex] = world.ownMachines.filter { warns($0, node, world) }
         // A clone cannot be reached at its name.
-        guard let own = node.facts, !own.hasFault, node.processIndex < 3 else { return }
+        guard let own = node.facts, !own.hasFault, node !== world.spare else { return }
         declaredSince[node.processIndex] = nil
         guard copies.contains(own.directory) else { return }
-        let witnesses = world.nodes.filter { other in
+        let witnesses = witnessLedger.witnesses(against: own).filter { other in
             // A node that the copy does not declare must dial it within half a second. A fault can delay that dial.
-            (node.lists(other) || other.lists(node) && world.plan.faults.isEmpty)
-                && other.running?.inPlace {
-                    $0.seenBatches.contains { $0.directory == own.directory && $0.batch > own.batch }
-                }
-                    == true
+            node.lists(other) || (other.lists(node) && world.plan.faults.isEmpty)
         }
-        watch(node, by: witnesses, needed: 1, for: Self.startWait, .unseenRollback, world)
+        watch(node, by: witnesses, needed: 1, for: Self.startWait, .unseenRollback(imagedCluster), world)
     }
+
+    // MARK: Samples
 
     /// Call it at short intervals.
-    mutating func sample(grantingClusters: [ClusterID], _ world: World) {
-        for index in watches.indices {
-            let watch = watches[index]
-            guard watch.culprit.startCount == watch.startCount, let own = watch.culprit.facts, !own.hasFault else {
-                continue
-            }
-            watches[index].witnesses.removeAll {
-                $0.node.startCount != $0.startCount || $0.node.facts?.hasFault != false
-                    || !world.connects($0.node, watch.culprit)
-            }
-            if watches[index].witnesses.count < watch.needed || watch.excuse == .unseenDamage && own.isLeader {
-                add(watch.excuse)
-            }
-        }
-        watches.removeAll { $0.endsAt <= world.now }
-        for node in world.nodes {
-            let isDeclared = world.nodes.contains {
-                $0.lists(node) && $0.facts?.cluster ?? .uninitialized != .uninitialized && world.connects($0, node)
-            }
+    mutating func sample(_ world: World) {
+        let nodes = world.nodesWithData
+        witnessLedger.sample(nodes.filter { $0.node !== world.spare && isIntact($0.facts.directory) }, world)
+        sampleExcuses(world)
+        for node in world.ownMachines {
+            let isDeclared = nodes.contains { $0.node.lists(node) && world.connects($0.node, node) }
             declaredSince[node.processIndex] = isDeclared ? declaredSince[node.processIndex] ?? world.now : nil
         }
-        sampleRivals(grantingClusters, world)
+        if !hasOneHistory(nodes, world) { unsettledAt = world.now }
+        if !excuses.isEmpty, world.now - unsettledAt >= Self.settlingTime {
+            excuses = []
+            settledAt = world.now
+        }
     }
 
-    /// A restored cluster gives way to another leader only if it sees it, and only with the grants that follow.
-    private mutating func sampleRivals(_ grantingClusters: [ClusterID], _ world: World) {
-        let leaders = world.nodes.compactMap { node in node.facts.flatMap { $0.isLeader ? (node, $0) : nil } }
+    /// Looks for new excuses, and ends none.
+    mutating func sampleExcuses(_ world: World) {
+        sampleWatches(world)
+        if !restored.isEmpty { sampleRivals(world.nodesWithData, world) }
+    }
+
+    private mutating func sampleWatches(_ world: World) {
+        for index in watches.indices {
+            let watch = watches[index]
+            guard !watch.culprit.hasEnded, let own = watch.culprit.node.facts, !own.hasFault else { continue }
+            watches[index].witnesses.removeAll {
+                $0.hasEnded || $0.node.facts?.hasFault != false || !world.connects($0.node, watch.culprit.node)
+            }
+            let leadsWithDamage = watch.excuse == .unseenDamage(own.cluster) && own.isLeader
+            if watches[index].witnesses.count < watch.needed || leadsWithDamage { add(watch.excuse, world) }
+        }
+        watches.removeAll { $0.endsAt <= world.now }
+    }
+
+    /// A restored cluster stops granting only if it sees the other leader, and an old node abstains only if it is warned.
+    private mutating func sampleRivals(_ nodes: [World.RunningNode], _ world: World) {
+        let leaders = nodes.filter(\.facts.isLeader)
         for (leader, own) in leaders where restored.contains(own.cluster) {
             for (rival, other) in leaders where other.cluster != own.cluster {
-                if !leader.lists(rival) || !world.connects(leader, rival) { add(.unseenRival) }
+                let isSeen = leader.lists(rival) && world.connects(leader, rival)
+                if !isSeen { add(.unseenRival(restored: own.cluster, other: other.cluster), world) }
             }
         }
-        for node in world.nodes { successors[node.processIndex].removeAll { !$0.succeeds(node, world) } }
-        guard grantingClusters.contains(where: restored.contains) else { return }
-        for (_, old) in leaders where !restored.contains(old.cluster) {
-            let unwarned = world.nodes.count { $0.facts?.cluster == old.cluster && successors[$0.processIndex].isEmpty }
-            if unwarned > old.voterCount / 2 { add(.returningMajority) }
+        if nodes.contains(where: { $0.facts.cluster == imagedCluster && $0.facts.hasLeader }) {
+            mistakenRestores = restored
         }
+        for node in world.ownMachines {
+            successors[node.processIndex] = successors[node.processIndex].filter { warns($0, node, world) }
+        }
+        // A restored cluster that ends its quarantine beside a leader that it sees has no excuse.
+        for (_, facts) in nodes where restored.contains(facts.cluster) && facts.mayGrant {
+            let isAlone = leaders.allSatisfy { $0.facts.cluster == facts.cluster }
+            if isAlone, !released.contains(facts.cluster) { released.append(facts.cluster) }
+        }
+        for (_, old) in leaders {
+            let unwarned = nodes.count { $0.facts.cluster == old.cluster && successors[$0.node.processIndex].isEmpty }
+            guard unwarned > old.voterCount / 2 else { continue }
+            // An earlier restore is an old cluster too.
+            let later = restored.reversed().prefix { $0 != old.cluster }
+            for cluster in later where released.contains(cluster) {
+                add(.returningMajority(old: old.cluster, restored: cluster), world)
+            }
+        }
+    }
+
+    /// Whether an old node reaches a successor of its cluster after the quarantine, and must therefore abstain.
+    private func warns(_ successor: SimulatedNode, _ old: SimulatedNode, _ world: World) -> Bool {
+        guard old.lists(successor), world.connects(successor, old), let facts = successor.facts else { return false }
+        let isUnusedMistake = mistakenRestores.contains(facts.cluster) && !grantingClusters.contains(facts.cluster)
+        let isSuccessor = restored.contains(facts.cluster) && old.facts?.cluster == imagedCluster
+        return isSuccessor && facts.mayGrant && !isUnusedMistake
+    }
+
+    /// Whether all nodes that can still vote follow one leader. A stopped machine may return with any history.
+    private func hasOneHistory(_ nodes: [World.RunningNode], _ world: World) -> Bool {
+        let voting = nodes.map(\.facts).filter { !$0.hasFault }
+        let areAllRunning = world.ownMachines.allSatisfy { $0.isUp || !$0.declared.belongsToCluster }
+        return areAllRunning && voting.count(where: \.isLeader) == 1
+            && voting.allSatisfy { $0.cluster == voting[0].cluster && $0.hasLeader && !damaged.contains($0.directory) }
     }
 
     private mutating func watch(
-        _ culprit: SimulatedNode, by nodes: [SimulatedNode], needed: Int, for time: UInt64, _ excuse: Case,
+        _ culprit: SimulatedNode, by nodes: [SimulatedNode], needed: Int, for time: UInt64, _ excuse: Excuse,
         _ world: World
     ) {
-        let witnesses = nodes.filter { world.connects($0, culprit) }.map { ($0, $0.startCount) }
-        if witnesses.count < needed { add(excuse) }
+        let witnesses = nodes.filter { world.connects($0, culprit) }.map(NodeProcess.init)
+        if witnesses.count < needed { add(excuse, world) }
         watches.append(
             Watch(
-                culprit: culprit, startCount: culprit.startCount, endsAt: world.now + time, witnesses: witnesses,
-                needed: needed, excuse: excuse))
+                culprit: NodeProcess(culprit), endsAt: world.now + time, witnesses: witnesses, needed: needed,
+                excuse: excuse))
     }
 
-    private mutating func add(_ excuse: Case) { if !cases.contains(excuse) { cases.append(excuse) } }
-}
-
-extension SimulatedNode {
-    /// What a running node is.
-    struct Facts {
-        let cluster: ClusterID
-        let directory: Incarnation
-        let batch: UInt64
-        let voterCount: Int
-        let isLeader: Bool
-        let isReady: Bool
-        let hasFault: Bool
-        /// The cluster from whose backup its own was restored. Nil unless its own grants leases.
-        let replaced: ClusterID?
-    }
-
-    var facts: Facts? {
-        running?.inPlace {
-            Facts(
-                cluster: $0.journal.identity.cluster, directory: $0.directory.incarnation,
-                batch: $0.journal.lastSyncedBatch,
-                voterCount: $0.raft.membership.voters.count, isLeader: $0.isLeader, isReady: $0.raft.leader != nil,
-                hasFault: $0.raft.isStopped,
-                replaced: $0.machine.isUnusedSinceRestore || $0.machine.quarantineRemaining > .zero
-                    ? nil : $0.raft.membership.predecessor)
-        }
-    }
-
-    /// Whether it grants leases in place of the cluster of a node that declares it and reaches it.
-    fileprivate func succeeds(_ old: SimulatedNode, _ world: World) -> Bool {
-        facts?.replaced != nil && facts?.replaced == old.facts?.cluster && old.lists(self) && world.connects(self, old)
-    }
-
-    /// Whether its list has the name of another machine.
-    fileprivate func lists(_ other: SimulatedNode) -> Bool {
-        other !== self && declared.list.contains(other.processIndex)
-    }
-}
-
-extension World {
-    /// Whether two machines run, and reach each other.
-    fileprivate func connects(_ one: SimulatedNode, _ other: SimulatedNode) -> Bool {
-        one.isUp && other.isUp && !one.isPaused(at: now) && !other.isPaused(at: now)
-            && network.paths[network.path(from: one.processIndex, to: other.processIndex)].blocks == 0
+    private mutating func add(_ excuse: Excuse, _ world: World) {
+        guard !excuses.contains(excuse) else { return }
+        excuses.append(excuse)
+        unsettledAt = world.now
     }
 }

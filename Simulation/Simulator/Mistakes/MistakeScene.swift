@@ -8,14 +8,16 @@ internal import LeaseholdReplica
 internal import LeaseholdWire
 internal import Raft
 
-/// Runs a ``MistakePlan``, and checks that a lease has one holder and that tokens rise (property 54).
+/// Runs a ``MistakePlan``, and checks that a lease has one holder, that tokens rise, and that service returns
+/// (property 54).
 ///
-/// The operator also runs `init` at every empty node, all the time. ``MistakeOracle`` knows what is not guaranteed. The
-/// other checks assume one history, and are off.
+/// The operator also runs `init` at every empty node, all the time. ``MistakeOracle`` knows what is not guaranteed, and
+/// ``ServiceOracle`` when a cluster must serve. The other checks assume one history, and are off.
 final class MistakeScene {
     struct Grant {
         let token: FencingToken
         let cluster: ClusterID
+        let receivedAt: UInt64
     }
 
     static let property = 54
@@ -24,20 +26,23 @@ final class MistakeScene {
     private let world: World
     private let plan: MistakePlan
     private var oracle = MistakeOracle()
+    private var service = ServiceOracle()
     private var clients: [MachineClient] = []
+    private var cronClients: [CronClient] = []
     private var images: [SimulatedDisk] = []
     private var backup: Backup?
     private var random: RandomSource
     /// The ticket that each machine has given to `init`.
     private var initializers: [InitializeRequest] = []
     private(set) var highestGrant: Grant?
-    /// The clusters that have granted a lease, in that order.
-    private var grantingClusters: [ClusterID] = []
     private var lastGrantAt: UInt64 = 0
     /// The problems that each node has reported last, for the trace.
-    private var problems: [[ProblemCode]] = [[], [], [], []]
+    private var problems: [[ProblemCode]] = [[], [], [], [], []]
+    /// Whether something has happened that is not guaranteed.
+    private(set) var isExcused = false
 
-    private var spare: SimulatedNode { world.nodes[3] }
+    /// Whether the run has ended with a cluster that had to serve.
+    var hasCheckedService: Bool { service.hasPromises }
 
     init(_ plan: MistakePlan, _ world: World) {
         (self.plan, self.world, random) = (plan, world, world.choices.randomSource(.plan, 430))
@@ -47,49 +52,76 @@ final class MistakeScene {
     func run() {
         setUp()
         world.onStart = { [unowned self] in oracle.recordStart(of: $0, world) }
-        defer { world.onStart = nil }
+        defer {
+            world.onStart = nil
+            for port in exchange(&world.httpPorts, with: []) { port.stop() }
+        }
         for step in plan.steps where world.violations.isEmpty {
             run(for: .milliseconds(Int64(step.pause)))
             perform(step.kind, on: world.nodes[step.node])
+            service.recordDisturbance()
         }
         run(for: .milliseconds(Int64(plan.watch)))
-        if plan.history != .lagging, plan.steps.count == 1, world.plan.faults.isEmpty, oracle.cases.isEmpty,
-            plan.watch >= 10_000
-        {
-            require(
-                world.now - lastGrantAt < 2_000_000_000, "grants nothing any more",
-                "one mistake leaves a healthy majority")
-        }
+        // Each promise is kept or broken within its limit, unless the cluster keeps changing.
+        let recently = world.now - 2_000_000_000
+        for _ in 0..<60 where !service.arePromisesKept(since: recently) { run(for: .milliseconds(500)) }
         world.findings.countEvaluation(of: Self.property)
     }
 
     /// Founds the cluster, takes the images and the backup, and lets the cluster go on.
     private func setUp() {
-        let founders = world.nodes.filter { $0.processIndex < (plan.history == .grown ? 1 : 3) }
+        let founders = world.nodes.filter { $0.processIndex < (plan.history.beginsWithOneNode ? 1 : 3) }
         for node in founders { world.start(node) }
+        if plan.steps.contains(where: { $0.kind == .listStranger }) { world.start(world.stranger) }
         run(for: .seconds(1))
         images = world.nodes.map { $0.disk.durableCopy() }
-        for node in world.nodes {
-            clients.append(MachineClient(at: node, in: self, world))
-            world.addAndStart(clients[node.processIndex])
-        }
+        startClients()
         run(for: .seconds(4))
-        var disk = founders[0].disk.durableCopy()
-        backup = try? StoppedNode(recoveredFrom: &disk, seed: 1, includesUncommitted: true).backup
+        saveBackup(of: founders[0])
+        if plan.history == .restored {
+            restore(on: founders[0])
+            run(for: .seconds(6))
+            saveBackup(of: founders[0])
+        }
         if !plan.hasEmptyImages { images = world.nodes.map { $0.disk.durableCopy() } }
         tell(
             "the operator saves a backup, and has an image of each disk from \(plan.hasEmptyImages ? "before" : "after") init"
         )
         if plan.history == .lagging { perform(.stop, on: world.nodes[2]) }
-        for node in world.nodes.prefix(3) where plan.history == .grown {
+        for node in world.nodes.prefix(3) where plan.history.beginsWithOneNode {
             world.declare([0, 1, 2], on: node)
             world.start(node)
         }
-        run(for: .milliseconds(Int64(plan.history.duration - 5_000)))
+        run(for: .milliseconds(Int64(plan.history.duration)) - Nanoseconds(Int64(world.now)))
         require(
             backup != nil && lastGrantAt + 1_000_000_000 > world.now && founders[0].facts?.voterCount == 3,
             "is not ready", "the operator has done nothing wrong yet")
-        oracle = MistakeOracle()
+        oracle.endSetUp(of: founders[0].facts?.cluster ?? .uninitialized)
+    }
+
+    private func startClients() {
+        for node in world.ownMachines {
+            clients.append(MachineClient(at: node, in: self, world))
+            world.addAndStart(clients[node.processIndex])
+        }
+        for node in world.nodes.prefix(3) {
+            let port = SimulatedGateway(beside: node, in: world)
+            world.httpPorts.append(port)
+            if node.isUp { port.start() }
+            PortClient(of: port, in: self).start()
+        }
+        startCronClient(at: Array(world.nodes.prefix(3)))
+    }
+
+    private func startCronClient(at machines: [SimulatedNode]) {
+        let client = CronClient(at: machines, in: self, world)
+        cronClients.append(client)
+        world.addAndStart(client)
+    }
+
+    private func saveBackup(of node: SimulatedNode) {
+        var disk = node.disk.durableCopy()
+        backup = try? StoppedNode(recoveredFrom: &disk, seed: 1, includesUncommitted: true).backup
     }
 
     // MARK: Steps
@@ -102,16 +134,7 @@ final class MistakeScene {
             node.disk = images[node.processIndex]
             if let owner = try? JournalDirectory.identity(on: &node.disk) { oracle.recordCopy(of: owner.incarnation) }
             world.start(node)
-        case .clone:
-            tell("the operator starts a clone of \(node.label) on \(spare.label)")
-            world.crash(spare, losingPower: false)
-            (spare.disk, spare.listing, spare.declared.list) = (
-                node.disk.durableCopy(), node.listing, node.declared.list
-            )
-            world.start(spare)
-            oracle.recordClone(
-                isSoleVoter: spare.facts?.voterCount ?? 0 == 1
-                    || node.declared.list.count == 1 && spare.facts?.voterCount == 0)
+        case .clone: clone(node)
         case .wipe:
             tell("the operator empties the directory of \(node.label)")
             world.crash(node, losingPower: false)
@@ -119,6 +142,10 @@ final class MistakeScene {
             world.start(node)
         case .restore: restore(on: node)
         case .listAlone: world.declare([node.processIndex], on: node)
+        case .listStranger:
+            guard !node.lists(world.stranger) else { return }
+            world.declare(node.declared.list + [world.stranger.processIndex], on: node)
+            startCronClient(at: world.nodes.prefix(3).map { $0 === node ? world.stranger : $0 })
         case .stop:
             tell("the operator stops \(node.label)")
             world.crash(node, losingPower: false)
@@ -128,6 +155,17 @@ final class MistakeScene {
             world.start(node)
         case .corrupt: corrupt(node)
         }
+    }
+
+    private func clone(_ node: SimulatedNode) {
+        let spare = world.spare
+        tell("the operator starts a clone of \(node.label) on \(spare.label)")
+        world.crash(spare, losingPower: false)
+        spare.disk = node.disk.durableCopy()
+        spare.listing = node.listing
+        spare.declared.list = node.declared.list
+        world.start(spare)
+        if let facts = spare.facts, facts.voterCount == 1 { oracle.recordCloneOfSoleVoter(of: facts.cluster, world) }
     }
 
     /// Does what `leasehold backup restore --force` does, with a quarantine of one TTL.
@@ -177,9 +215,9 @@ final class MistakeScene {
             let request = exchange(&initializers[node.processIndex], with: InitializeRequest())
             switch node.running?.replica.initialize(request, now: node.reading(at: world.now)) {
             case .confirm(let ticket): initializers[node.processIndex] = InitializeRequest(ticket: ticket)
-            case .founding:
+            case .founding(let cluster):
                 tell("the operator's init founds a cluster at \(node.label)")
-                oracle.recordFounding(at: node, world)
+                if node !== world.stranger { oracle.recordFounding(of: cluster, at: node, world) }
             default: continue
             }
             world.scheduleTurn(node)
@@ -192,7 +230,9 @@ final class MistakeScene {
         let end = world.now + UInt64(time.rawValue)
         while world.now < end, world.violations.isEmpty {
             world.run(for: min(Self.samplePeriod, Nanoseconds(Int64(end - world.now))))
-            oracle.sample(grantingClusters: grantingClusters, world)
+            oracle.sample(world)
+            service.check(oracle, world)
+            for client in cronClients { client.sample(world) }
             initialize()
             for client in clients where client.isStranded && client.holding(at: world.now) == nil {
                 client.restart(world)
@@ -204,26 +244,33 @@ final class MistakeScene {
 
     /// A false alarm must not cost a node.
     private func checkWithdrawals() {
-        for node in world.nodes.prefix(3) where oracle.cases.isEmpty {
-            guard let facts = node.facts, facts.hasFault, node.declared.hasWithdrawn else { continue }
-            let isFaulty = oracle.copies.contains(facts.directory) || oracle.damaged.contains(facts.directory)
-            require(isFaulty, "has lost \(node.label), which withdraws", "its disk and its memory are intact")
+        for node in world.nodes.prefix(3) {
+            guard let facts = node.facts, facts.hasFault, exchange(&node.declared.hasWithdrawn, with: false) else {
+                continue
+            }
+            let hasReason = !oracle.isIntact(facts.directory) || oracle.mayHaveTwoHistories(facts.cluster)
+            require(hasReason, "has lost \(node.label), which withdraws", "its disk and its memory are intact")
+            oracle.recordWithdrawal(of: facts.directory)
         }
     }
 
-    /// Checks a grant.
+    /// Checks the token of a grant.
     /// - Parameter floor: The highest grant before the request.
-    func record(_ grant: Grant, above floor: Grant?, isShared: Bool, by client: MachineClient) {
-        oracle.sample(grantingClusters: grantingClusters, world)
+    func record(_ grant: Grant, above floor: Grant?, through route: ServiceOracle.Route, by client: SimulatedProcess) {
         lastGrantAt = world.now
-        if !grantingClusters.contains(grant.cluster) { grantingClusters.append(grant.cluster) }
+        oracle.recordGrant(of: grant.cluster)
+        service.recordGrant(of: grant.cluster, through: route, at: world.now)
+        if let highest = highestGrant, highest.receivedAt < oracle.settledAt { highestGrant = nil }
         if grant.token > highestGrant?.token ?? FencingToken(0) { highestGrant = grant }
-        if let floor, grant.token <= floor.token {
+        if let floor, floor.receivedAt >= oracle.settledAt, grant.token <= floor.token {
             check(
                 grant, against: floor, by: client, "gets token \(grant.token)",
                 "token \(floor.token) was granted before")
         }
-        guard isShared else { return }
+    }
+
+    /// Checks a grant of the lease that all clients want.
+    func checkExclusion(of grant: Grant, by client: MachineClient) {
         world.record(.log, client.processIndex) { "\(client.label) holds the lease" }
         for other in clients {
             guard let held = other.holding(at: world.now) else { continue }
@@ -232,20 +279,17 @@ final class MistakeScene {
     }
 
     private func check(
-        _ grant: Grant, against other: Grant, by client: MachineClient, _ what: String, _ against: String
+        _ grant: Grant, against other: Grant, by client: SimulatedProcess, _ what: String, _ against: String
     ) {
-        // A damaged node may also have forgotten its quarantine.
-        let excuse = oracle.cases.first {
-            $0.concernsTwoClusters == (grant.cluster != other.cluster) || $0 == .unseenDamage
+        // The excuse may be younger than the last sample.
+        oracle.sampleExcuses(world)
+        guard let excuse = oracle.excuses.first(where: { $0.covers(grant.cluster, other.cluster) }) else {
+            return world.violate(Self.property, by: client.label, what, against)
         }
-        guard let excuse else { return world.violate(Self.property, by: client.label, what, against) }
         if !exchange(&isExcused, with: true) {
-            tell("not guaranteed, after \(excuse.rawValue): \(client.label) \(what), but \(against)")
+            tell("not guaranteed, after \(excuse): \(client.label) \(what), but \(against)")
         }
     }
-
-    /// Whether something has happened that is not guaranteed.
-    private(set) var isExcused = false
 
     private func require(_ condition: Bool, _ what: @autoclosure () -> String, _ against: String) {
         if !condition, world.violations.isEmpty { world.violate(Self.property, by: "the cluster", what(), against) }

@@ -4,8 +4,8 @@ package enum MistakeSequences {
 
     private static let groups: [(name: String, cases: [MistakePlan])] = {
         let all = Step.Kind.allCases.flatMap { kind in (0..<3).map { Step(kind: kind, node: $0) } }
-        // A clone and a damaged state do not depend on what happens to other disks.
-        let combinable = all.filter { $0.kind != .clone && $0.kind != .corrupt }
+        // A clone, a damaged state and the stranger hardly depend on what happens to other disks.
+        let combinable = all.filter { ![.clone, .corrupt, .listStranger].contains($0.kind) }
         func sequences(of length: Int, _ steps: [Step], _ histories: [MistakePlan.History]) -> [MistakePlan] {
             let orders = (0..<length).reduce([[Step]()]) { orders, _ in
                 orders.flatMap { order in steps.map { order + [$0] } }
@@ -19,7 +19,10 @@ package enum MistakeSequences {
         return [
             ("1 step", sequences(of: 1, all, MistakePlan.History.allCases)),
             ("2 steps", sequences(of: 2, all, MistakePlan.History.allCases)),
-            ("3 steps, without clones, damage or growth", sequences(of: 3, combinable, [.healthy, .lagging])),
+            (
+                "3 steps, without clones, damage, growth or a stranger",
+                sequences(of: 3, combinable, [.healthy, .lagging])
+            ),
         ]
     }()
 

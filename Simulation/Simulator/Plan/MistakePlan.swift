@@ -1,7 +1,8 @@
 internal import DiskSimulator
 internal import LeaseholdBase
 
-/// What an operator who errs does to three nodes. A fourth machine runs clones. Times are in milliseconds.
+/// What an operator who errs does to three nodes. A fourth machine runs clones, and a fifth one an unrelated cluster,
+/// the *stranger*. Times are in milliseconds.
 package struct MistakePlan: Codable, Hashable, Sendable {
     /// How the cluster has come to its present state, after the images of the disks were taken.
     package enum History: String, Codable, CaseIterable, Sendable {
@@ -10,9 +11,19 @@ package struct MistakePlan: Codable, Hashable, Sendable {
         case lagging
         /// The first node was the only one.
         case grown
+        /// Like `grown`, but the cluster comes from a restore whose quarantine has ended.
+        case restored
+
+        var beginsWithOneNode: Bool { self == .grown || self == .restored }
 
         /// When the first step may begin.
-        var duration: Int { self == .grown ? 22_000 : 8_000 }
+        var duration: Int {
+            switch self {
+            case .healthy, .lagging: 8_000
+            case .grown: 22_000
+            case .restored: 28_000
+            }
+        }
     }
 
     package struct Step: Codable, Hashable, Sendable {
@@ -27,6 +38,8 @@ package struct MistakePlan: Codable, Hashable, Sendable {
             case restore
             /// The node gets a list with only its own name.
             case listAlone
+            /// The stranger is added to the node's list, and takes the node's place among the endpoints of a new client.
+            case listStranger
             case stop
             /// The node starts, or restarts if it runs.
             case start
@@ -49,7 +62,7 @@ package struct MistakePlan: Codable, Hashable, Sendable {
 
     /// The valid ranges in a replay file.
     func rangeChecks(nodes: Int) -> [RangeCheck] {
-        [RangeCheck("nodes", nodes, 4...4), RangeCheck("mistakes.watch", watch, 0...Plan.maxTime)]
+        [RangeCheck("nodes", nodes, 5...5), RangeCheck("mistakes.watch", watch, 0...Plan.maxTime)]
             + steps.flatMap {
                 [
                     RangeCheck("mistakes.steps.node", $0.node, 0...2),
@@ -74,7 +87,7 @@ extension Plan {
     init(mistakeSeed seed: UInt64) {
         var (mistakes, random) = (MistakePlan(), SeededChoices(seed: seed).randomSource(.plan))
         let kinds = MistakePlan.Step.Kind.allCases
-        mistakes.history = MistakePlan.History.allCases[random.integer(in: 0...2)]
+        mistakes.history = MistakePlan.History.allCases[random.integer(in: 0...3)]
         mistakes.hasEmptyImages = random.chance(1, in: 4)
         mistakes.steps = (0..<random.integer(in: 1...6)).map { _ in
             MistakePlan.Step(
@@ -90,14 +103,15 @@ extension Plan {
             return Fault(
                 number: number + 1, kind: kind, at: random.integer(in: mistakes.history.duration + 500...faultDuration),
                 lasts: random.integer(in: 200...8_000), target: .processIndices([node]),
-                others: kind == .split ? (0..<nodes).filter { $0 != node && ($0 == 3 || random.chance(3, in: 4)) } : [])
+                others: kind == .split ? (0..<nodes).filter { $0 != node && ($0 >= 3 || random.chance(3, in: 4)) } : [])
         }
     }
 
     package init(_ mistakes: MistakePlan, profile: Profile, seed: UInt64) {
         self.init(seed: seed)
-        (self.profile, self.mistakes, nodes, core, clients, snapshots) = (profile, mistakes, 4, Array(0..<4), 0, nil)
-        declared = DeclaredPlan(list: mistakes.history == .grown ? [0] : [0, 1, 2], nodes: nodes)
+        (self.profile, self.mistakes, nodes, core, clients, snapshots) = (profile, mistakes, 5, Array(0..<5), 0, nil)
+        declared = DeclaredPlan(list: mistakes.history.beginsWithOneNode ? [0] : [0, 1, 2], nodes: nodes)
+        declared?.lists[4] = [4]
         // With the founding delay, and with tokens from the clock, as in production.
         declared?.repeatsInit = true
         clocks.wallError = 0

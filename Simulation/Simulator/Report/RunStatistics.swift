@@ -90,6 +90,8 @@ package struct RunStatistics: Codable, Hashable, Sendable {
     package var excusedOverlaps: UInt64 = 0
     /// Runs that lost a guarantee in a case that the manual lists as not guaranteed.
     package var excusedMistakes: UInt64 = 0
+    /// Runs of mistakes that ended with a healthy majority, whose service was checked.
+    package var servedMistakes: UInt64 = 0
 
     /// How often each of ``Property/counters`` was evaluated, by its number.
     package var evaluations = [UInt64](repeating: 0, count: Property.counterCount)
@@ -146,5 +148,6 @@ package struct RunStatistics: Codable, Hashable, Sendable {
         driftingLeaderWatchTime = max(driftingLeaderWatchTime, other.driftingLeaderWatchTime)
         excusedOverlaps += other.excusedOverlaps
         excusedMistakes += other.excusedMistakes
+        servedMistakes += other.servedMistakes
     }
 }

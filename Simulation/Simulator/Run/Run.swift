@@ -52,6 +52,7 @@ package struct Run {
         let hasPhases = world.failover == nil && plan.lasting == nil && mistakes == nil
         var report = report(of: world, stuck: hasPhases ? runPhases(in: world) : [])
         if mistakes?.isExcused == true { report.statistics.excusedMistakes = 1 }
+        if mistakes?.hasCheckedService == true { report.statistics.servedMistakes = 1 }
         world.discardEvents()
         return (report, world.history)
     }

@@ -94,6 +94,8 @@ package final class World {
     var abort: Run.Abort?
     /// Called when a node has recovered its disk, before its first turn.
     var onStart: ((SimulatedNode) -> Void)?
+    /// The gateways in the processes of the nodes, while the run has HTTP clients.
+    var httpPorts: [SimulatedGateway] = []
     /// Coverage marks of processes that have ended.
     var endedProcessCoverage = Coverage()
 
@@ -213,7 +215,7 @@ package final class World {
         let length = UInt64(max(0, time.rawValue))
         process.pausedUntil = max(process.pausedUntil, now + length)
         record(.paused, process.processIndex, value: length)
-        if let gateway = http?.gateway(in: process) { gateway.pausedUntil = process.pausedUntil }
+        httpPort(of: process)?.pausedUntil = process.pausedUntil
     }
 
     func prepareStart(of process: SimulatedProcess) {
@@ -246,7 +248,7 @@ package final class World {
         if node.isUp {
             stall(node, for: node.disk.durationOfCalls(at: now))
             onStart?(node)
-            http?.gateway(in: node)?.start()
+            httpPort(of: node)?.start()
         } else {
             record(.ended, node.processIndex) { node.exitReason ?? "" }
         }
@@ -267,7 +269,7 @@ package final class World {
         node.terminate()
         finishDirectoryDeletion(of: node)
         closeConnections(of: node.processIndex, notifiesPeers: !losingPower)
-        http?.gateway(in: node)?.stop(notifiesPeers: !losingPower)
+        httpPort(of: node)?.stop(notifiesPeers: !losingPower)
         if losingPower { losePower(node) } else { node.disk.endProcess() }
     }
 

@@ -19,7 +19,7 @@ extension Subcommand {
 
             With --mistakes, an operator rolls back, clones, wipes, restores, stops or restarts nodes, or changes their
             lists. A case fails if a lease has two holders or a token falls, unless the manual lists it as not guaranteed.
-            Each case is a seed of the profile sequences.
+            It also fails if a healthy majority does not serve again. Each case is a seed of the profile sequences.
             """,
         examples: ["simulate enumerate --cases 200", "simulate enumerate --failures /tmp/failures"]
     ) { arguments throws(CommandError) in

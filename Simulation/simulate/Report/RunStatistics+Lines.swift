@@ -30,7 +30,9 @@ extension RunStatistics {
             line(
                 "", (checkedClockEvidence, "clock deviations compared"),
                 (excusedOverlaps, "overlapping holds because of wrong clocks")),
-            line("", (excusedMistakes, "runs with mistakes that void a guarantee")),
+            line(
+                "", (excusedMistakes, "runs with mistakes that void a guarantee"),
+                (servedMistakes, "runs that must serve after their mistakes")),
             line("slowest", (driftingLeaderWatchTime, "ms for a leader with a wrong clock")),
         ] + (Percentiles(recoveryTimes).map { ["recovery    \($0.text)"] } ?? [])
     }

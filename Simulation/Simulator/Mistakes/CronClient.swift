@@ -1,0 +1,61 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReplica
+internal import LeaseholdWire
+
+/// A client with three endpoints that starts again for each acquire, like a cron job. So it chooses a cluster each time.
+///
+/// One endpoint may lead to the stranger. The client may use that cluster only if no node with data answers at the others.
+final class CronClient: CoreProcess {
+    private static let period: UInt64 = 1_000_000_000
+
+    private unowned let scene: MistakeScene
+    private let machines: [SimulatedNode]
+    /// The other endpoints than the stranger's at which a node with data has run ever since this process started.
+    private var answering: [NodeProcess] = []
+    private var floor: MistakeScene.Grant?
+    private var hasSubmitted = false
+    private var endedAt: UInt64?
+
+    init(at machines: [SimulatedNode], in scene: MistakeScene, _ world: World) {
+        self.scene = scene
+        self.machines = machines
+        let label = "the cron job of machines \(machines.map { $0.processIndex + 1 })"
+        super.init(label: label, endpoints: machines.map(\.listing.clientAddress), world)
+    }
+
+    override var deadline: MonotonicTime { core.deadline }
+
+    /// Call it at short intervals.
+    func sample(_ world: World) {
+        answering.removeAll { !$0.isRunning(world) }
+        guard let endedAt, world.now - endedAt >= Self.period else { return }
+        self.endedAt = nil
+        hasSubmitted = false
+        restart(world)
+    }
+
+    override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
+        guard !exchange(&hasSubmitted, with: true) else { return }
+        floor = scene.highestGrant
+        answering = machines.filter { $0 !== world.stranger && $0.facts?.hasData == true }.map(NodeProcess.init)
+        let acquire = Acquire(name: "\(processIndex)/\(startCount)", holder: "cron", ttl: .seconds(1))
+        _ = try core.acquire(acquire, isManaged: false, timeout: .seconds(3), now: now)
+    }
+
+    override func handleEffect(_ effect: ClientEffect, _ now: MonotonicTime, _ world: World) {
+        guard case .completed(_, let result) = effect else { return }
+        endedAt = world.now
+        guard case .done(.acquired(let claim)) = result, case .holding(let token, _) = claim.status else { return }
+        guard core.clusterID == world.stranger.facts?.cluster else {
+            let grant = MistakeScene.Grant(token: token, cluster: core.clusterID, receivedAt: world.now)
+            return scene.record(grant, above: floor, through: .endpoints(machines.map(\.processIndex)), by: self)
+        }
+        if let other = answering.first(where: { $0.isRunning(world) }) {
+            world.violate(
+                MistakeScene.property, by: label, "gets a lease from the stranger",
+                "\(other.node.label) answers for another cluster")
+        }
+    }
+}

@@ -1,0 +1,76 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdJournal
+internal import LeaseholdReplica
+internal import LeaseholdWire
+internal import Raft
+
+extension SimulatedNode {
+    /// What a running node is. The oracles of mistakes never ask it what it has seen of others, or concludes from that.
+    struct Facts {
+        let cluster: ClusterID
+        let directory: Incarnation
+        let hasData: Bool
+        let batch: UInt64
+        let membership: Membership
+        let isLeader: Bool
+        let hasLeader: Bool
+        let hasFault: Bool
+        /// Whether it has a state, and that state is in no quarantine.
+        let mayGrant: Bool
+
+        var voterCount: Int { membership.voters.count }
+
+        func isMember(_ directory: Incarnation) -> Bool { membership.members.contains { $0.incarnation == directory } }
+    }
+
+    var facts: Facts? {
+        running?.inPlace {
+            Facts(
+                cluster: $0.cluster, directory: $0.directory.incarnation, hasData: $0.isInitialized,
+                batch: $0.journal.lastSyncedBatch, membership: $0.raft.membership, isLeader: $0.isLeader,
+                hasLeader: $0.raft.leader != nil, hasFault: $0.raft.isStopped,
+                mayGrant: $0.appliedIndex > .zero && $0.machine.quarantineRemaining == .zero)
+        }
+    }
+
+    /// Whether its list has the name of another machine.
+    func lists(_ other: SimulatedNode) -> Bool { other !== self && declared.list.contains(other.processIndex) }
+}
+
+/// One start of a node.
+struct NodeProcess {
+    let node: SimulatedNode
+    private let startCount: Int
+
+    init(_ node: SimulatedNode) {
+        self.node = node
+        startCount = node.startCount
+    }
+
+    var hasEnded: Bool { !node.isUp || node.startCount != startCount }
+
+    func isRunning(_ world: World) -> Bool { !hasEnded && !node.isPaused(at: world.now) }
+}
+
+/// The machines of a ``MistakePlan``.
+extension World {
+    typealias RunningNode = (node: SimulatedNode, facts: SimulatedNode.Facts)
+
+    /// The machine of clones.
+    var spare: SimulatedNode { nodes[3] }
+    /// The machine of the unrelated cluster.
+    var stranger: SimulatedNode { nodes[4] }
+    /// All machines except the stranger.
+    var ownMachines: ArraySlice<SimulatedNode> { nodes.prefix(4) }
+    /// The running nodes that belong to a cluster, except the stranger.
+    var nodesWithData: [RunningNode] {
+        ownMachines.compactMap { node in node.facts.flatMap { $0.cluster == .uninitialized ? nil : (node, $0) } }
+    }
+
+    /// Whether two machines run, and reach each other.
+    func connects(_ one: SimulatedNode, _ other: SimulatedNode) -> Bool {
+        one.isUp && other.isUp && !one.isPaused(at: now) && !other.isPaused(at: now)
+            && !isBlocked(from: one.processIndex, to: other.processIndex)
+    }
+}

@@ -151,7 +151,8 @@ final class SnapshotTests: XCTestCase {
             harness.performAll()
             // All available data is written at once, but the rename waits for its time.
             XCTAssertTrue(harness.journal.isWritingSnapshot)
-            XCTAssertLessThanOrEqual(harness.journal.deadline, MonotonicTime(365_000_000))
+            // With its framing, the file has 3,656 bytes.
+            XCTAssertEqual(harness.journal.deadline, MonotonicTime(365_600_000))
             harness.wait(.milliseconds(300))
             XCTAssertTrue(harness.journal.isWritingSnapshot)
             harness.wait(.milliseconds(100))

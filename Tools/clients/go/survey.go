@@ -106,10 +106,13 @@ func (c *Client) joinSurvey(first clusterReport) *surveyRound {
 		defer s.mu.Unlock()
 		round.endedAt = c.now()
 		s.recordSightings(append(probes, &surveyProbe{first, c.endpoints[first.endpoint].url.String()}), round.endedAt)
-		if round.obstacle = s.findObstacle(first, hasMajority, round.endedAt); round.obstacle == nil {
-			c.cluster.recordReport(first, round.endedAt)
-			s.hasPassed.Store(true)
+		round.obstacle = s.findObstacle(first, hasMajority, round.endedAt)
+		// During the round, another request may have tied the client to another cluster.
+		if round.obstacle == nil && !c.cluster.recordReport(first, round.endedAt) {
+			round.obstacle = newError(ErrWrongCluster, "the endpoints belong to different clusters, %s and %s; check the endpoints",
+				first.id, c.cluster.current())
 		}
+		s.hasPassed.Store(round.obstacle == nil)
 	}()
 	return round
 }

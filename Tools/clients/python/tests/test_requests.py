@@ -327,6 +327,15 @@ class SurveyTests(WorldTest):
         self.assertEqual(self.sent("acquire"), [])
         self.assertIsNone(self.finish(standby, 3).error)
 
+    def test_survey_does_not_pass_if_a_read_has_adopted_another_cluster_meanwhile(self):
+        self.world.nodes[1:] = [self.world.silent] * 2
+        ticket = self.start()
+        self.world.run(1)
+        self.world.nodes[0] = self.world.of_cluster(self.other)
+        self.call("GET", "cluster", None)
+        self.assertEqual(self.finish(ticket).error.code, "wrong_cluster")
+        self.assertEqual(self.sent("acquire"), [])
+
     def test_survey_follows_an_outage(self):
         self.world.nodes[1] = self.world.of_cluster(self.other)
         self.world.cluster.has_leader = self.other.has_leader = False

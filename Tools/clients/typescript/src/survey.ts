@@ -79,8 +79,11 @@ export class Survey {
     } else if (!hasMajority && this.#hasOtherCandidate(first)) {
       const doubt = `only cluster ${first.id} has a leader, but it may be the wrong one`;
       this.#obstacle = new LeaseholdError("unreachable", `${doubt}, because ${this.#describe()}`);
+    } else if (!this.#cluster.recordReport(first, this.#clock.now())) {
+      // During the round, another request has tied the client to another cluster.
+      const mixture = `the endpoints belong to different clusters, ${first.id} and ${this.#cluster.id}`;
+      this.#obstacle = new LeaseholdError("wrong_cluster", `${mixture}; check the endpoints`);
     } else {
-      this.#cluster.recordReport(first, this.#clock.now());
       this.hasPassed = true;
       return;
     }

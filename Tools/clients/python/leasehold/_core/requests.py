@@ -179,7 +179,7 @@ class RequestTable:
 
     def __init__(self, endpoints: Sequence[str], instances: Instances, effects: list[Effect], are_urls: bool) -> None:
         self.cluster = ClusterView(len(endpoints))
-        self.survey = Survey(endpoints, effects, self._handle_survey_end)
+        self.survey = Survey(endpoints, self.cluster, effects, self._handle_survey_end)
         self.random = random.Random(instances.current.id + instances.current.last_sequence)
         #: The index of the endpoint that gets the next first attempt.
         self.preferred_endpoint = 0
@@ -369,10 +369,8 @@ class RequestTable:
     def _needs_survey(self, request: Request) -> bool:
         return not self.survey.has_passed and request.is_probing and request.path.partition("?")[0] == "acquire"
 
-    def _handle_survey_end(self, report: ClusterReport, now: float) -> None:
+    def _handle_survey_end(self, now: float) -> None:
         requests, self._waiting_for_survey = self._waiting_for_survey, []
-        if self.survey.has_passed:
-            self.cluster.record_report(report, now)
         obstacle = self.survey.obstacle
         for request, since in requests:
             if request not in self._requests:

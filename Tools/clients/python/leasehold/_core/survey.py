@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import Callable, NamedTuple, Sequence
 
-from .cluster import CHANGE_DELAY, ClusterReport, parse_report
+from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
 from .errors import LeaseholdError
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Lookup, Response
 
@@ -29,7 +29,7 @@ class Survey:
     """Asks every address of every endpoint for its cluster, on connections of its own."""
 
     def __init__(
-        self, endpoints: Sequence[str], effects: list[Effect], on_end: Callable[[ClusterReport, float], None]
+        self, endpoints: Sequence[str], cluster: ClusterView, effects: list[Effect], on_end: Callable[[float], None]
     ) -> None:
         self.has_passed = False
         #: Why the last round has not passed. The code is `wrong_cluster` if several clusters had a leader.
@@ -40,17 +40,18 @@ class Survey:
         #: Each has its name for the message.
         self.attempts: dict[Attempt, str] = {}
         self._endpoints, self._effects, self._on_end = endpoints, effects, on_end
+        self._cluster = cluster
         self._first: ClusterReport | None = None
         self._spare_addresses = 0
         self._answers: list[tuple[str, ClusterReport]] = []
         self._sightings: dict[str, _Sighting] = {}
 
     def start(self, first: ClusterReport, now: float) -> None:
-        """Begins a round unless one runs. `first` shows a leader, and is passed to `on_end`."""
+        """Begins a round unless one runs. `first` shows a leader."""
         if self._first is not None:
             return
         if now < self.next_round_at:
-            return self._on_end(first, now)
+            return self._on_end(now)
         self._first = first
         self.ends_at = now + _MAX_SILENCE
         self._answers = []
@@ -102,11 +103,15 @@ class Survey:
         self._answers.append((self._endpoints[first.endpoint], first))
         self._record_sightings(now)
         self.obstacle = self._find_obstacle(first, has_majority)
+        # During the round, another request may have tied the client to another cluster.
+        if self.obstacle is None and not self._cluster.record_report(first, now):
+            mixture = f"the endpoints belong to different clusters, {first.cluster} and {self._cluster.id}"
+            self.obstacle = LeaseholdError("wrong_cluster", f"{mixture}; check the endpoints")
         self.has_passed = self.obstacle is None
         self._first = None
         self.ends_at = math.inf
         self.next_round_at = now + _ROUND_INTERVAL
-        self._on_end(first, now)
+        self._on_end(now)
 
     def _leading_clusters(self) -> set[str]:
         return {report.cluster for _, report in self._answers if report.has_leader}

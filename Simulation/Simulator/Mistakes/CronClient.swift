@@ -9,13 +9,16 @@ internal import LeaseholdWire
 /// One endpoint may lead to the stranger. The client may use that cluster only if no node with data answers at the others.
 final class CronClient: CoreProcess {
     private static let period: UInt64 = 1_000_000_000
+    /// A node may be 2 s late. The rest is for its answer.
+    private static let maxDelay: UInt64 = 1_800_000_000
 
     private unowned let scene: MistakeScene
     private let machines: [SimulatedNode]
-    /// The other endpoints than the stranger's at which a node with data has run ever since this process started.
+    /// The other endpoints than the stranger's at which a node with data was running when this process started.
     private var answering: [NodeProcess] = []
     private var floor: MistakeScene.Grant?
     private var hasSubmitted = false
+    private var startedAt: UInt64 = 0
     private var endedAt: UInt64?
 
     init(at machines: [SimulatedNode], in scene: MistakeScene, _ world: World) {
@@ -28,8 +31,7 @@ final class CronClient: CoreProcess {
     override var deadline: MonotonicTime { core.deadline }
 
     /// Call it at short intervals.
-    func sample(_ world: World) {
-        answering.removeAll { !$0.isRunning(world) }
+    func restartIfDue(_ world: World) {
         guard let endedAt, world.now - endedAt >= Self.period else { return }
         self.endedAt = nil
         hasSubmitted = false
@@ -38,6 +40,7 @@ final class CronClient: CoreProcess {
 
     override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
         guard !exchange(&hasSubmitted, with: true) else { return }
+        startedAt = world.now
         floor = scene.highestGrant
         answering = machines.filter { $0 !== world.stranger && $0.facts?.hasData == true }.map(NodeProcess.init)
         let acquire = Acquire(name: "\(processIndex)/\(startCount)", holder: "cron", ttl: .seconds(1))
@@ -52,7 +55,7 @@ final class CronClient: CoreProcess {
             let grant = MistakeScene.Grant(token: token, cluster: core.clusterID, receivedAt: world.now)
             return scene.record(grant, above: floor, through: .endpoints(machines.map(\.processIndex)), by: self)
         }
-        if let other = answering.first(where: { $0.isRunning(world) }) {
+        if let other = answering.first(where: { !$0.hasEnded && $0.node.pausedUntil < startedAt + Self.maxDelay }) {
             world.violate(
                 MistakeScene.property, by: label, "gets a lease from the stranger",
                 "\(other.node.label) answers for another cluster")

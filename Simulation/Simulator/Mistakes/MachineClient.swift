@@ -12,18 +12,22 @@ final class MachineClient: CoreProcess {
     private static let pause = Nanoseconds.milliseconds(300)
 
     private unowned let scene: MistakeScene
-    private let machine: Int
+    private let machine: SimulatedNode
     /// The requests in flight, with the highest grant before each.
     private var requests: [(handle: RequestHandle, isShared: Bool, floor: MistakeScene.Grant?)] = []
     private var nextRequest = MonotonicTime.zero
     private var requestCount = 0
     private var held: (grant: MistakeScene.Grant, until: MonotonicTime)?
-    /// Whether its machine belongs to another cluster now.
-    private(set) var isStranded = false
+
+    /// Whether its machine belongs to another cluster now. It may still use its own cluster, at addresses that it has discovered.
+    var isStranded: Bool {
+        let cluster = machine.facts?.cluster ?? .uninitialized
+        return cluster != .uninitialized && core.clusterID != .uninitialized && cluster != core.clusterID
+    }
 
     init(at machine: SimulatedNode, in scene: MistakeScene, _ world: World) {
         self.scene = scene
-        self.machine = machine.processIndex
+        self.machine = machine
         super.init(label: "client \(machine.processIndex + 1)", endpoints: [machine.listing.clientAddress], world)
     }
 
@@ -35,7 +39,8 @@ final class MachineClient: CoreProcess {
     override var deadline: MonotonicTime { min(nextRequest, core.deadline) }
 
     override func restart(_ world: World) {
-        (requests, held, isStranded) = ([], nil, false)
+        requests = []
+        held = nil
         super.restart(world)
     }
 
@@ -57,10 +62,9 @@ final class MachineClient: CoreProcess {
         case .completed(let handle, let result):
             guard let index = requests.firstIndex(where: { $0.handle == handle }) else { return }
             let request = requests.remove(at: index)
-            if case .notDone(.unreachable(let refusal)) = result, refusal.code == .wrongCluster { isStranded = true }
             guard case .done(.acquired(let claim)) = result, case .holding(let token, _) = claim.status else { return }
             let grant = MistakeScene.Grant(token: token, cluster: core.clusterID, receivedAt: world.now)
-            scene.record(grant, above: request.floor, through: .clientPort(machine), by: self)
+            scene.record(grant, above: request.floor, through: .clientPort(machine.processIndex), by: self)
             if request.isShared { scene.checkExclusion(of: grant, by: self) }
             if claim.lease != nil { held = (grant, claim.heldUntil) }
         case .leaseChanged(_, .held(let until)): held?.until = until

@@ -49,8 +49,6 @@ struct NodeProcess {
     }
 
     var hasEnded: Bool { !node.isUp || node.startCount != startCount }
-
-    func isRunning(_ world: World) -> Bool { !hasEnded && !node.isPaused(at: world.now) }
 }
 
 /// The machines of a ``MistakePlan``.

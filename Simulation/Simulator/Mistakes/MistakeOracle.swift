@@ -185,8 +185,11 @@ struct MistakeOracle {
                 if !isSeen { add(.unseenRival(restored: own.cluster, other: other.cluster), world) }
             }
         }
-        if nodes.contains(where: { $0.facts.cluster == imagedCluster && $0.facts.hasLeader }) {
-            mistakenRestores = restored
+        let oldNodes = nodes.filter { $0.facts.cluster == imagedCluster }
+        if oldNodes.isEmpty { mistakenRestores = [] }
+        for (node, facts) in nodes where restored.contains(facts.cluster) && !mistakenRestores.contains(facts.cluster) {
+            let isBesideLeader = oldNodes.contains { $0.facts.hasLeader && $0.node.lists(node) }
+            if isBesideLeader { mistakenRestores.append(facts.cluster) }
         }
         for node in world.ownMachines {
             successors[node.processIndex] = successors[node.processIndex].filter { warns($0, node, world) }

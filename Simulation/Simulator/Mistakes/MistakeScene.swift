@@ -231,8 +231,8 @@ final class MistakeScene {
         while world.now < end, world.violations.isEmpty {
             world.run(for: min(Self.samplePeriod, Nanoseconds(Int64(end - world.now))))
             oracle.sample(world)
-            service.check(oracle, world)
-            for client in cronClients { client.sample(world) }
+            service.check(oracle, clients: clients, world)
+            for client in cronClients { client.restartIfDue(world) }
             initialize()
             for client in clients where client.isStranded && client.holding(at: world.now) == nil {
                 client.restart(world)

@@ -45,7 +45,8 @@ struct ServiceOracle {
     }
 
     /// Call it at short intervals.
-    mutating func check(_ mistakes: MistakeOracle, _ world: World) {
+    /// - Parameter clients: The client of each machine.
+    mutating func check(_ mistakes: MistakeOracle, clients: [MachineClient], _ world: World) {
         let nodes = world.nodesWithData
         updateReplacedClusters(nodes)
         let earlier = exchange(&promises, with: [])
@@ -58,7 +59,9 @@ struct ServiceOracle {
             }
             let isStopped = replaced.contains(own.cluster) || mistakes.mayHaveTwoHistories(own.cluster)
             guard !isStopped, Self.isInHealthyMajority(own, healthy), !Self.hasFault(world) else { continue }
-            var routes: [Route] = [.clientPort(node.processIndex), .httpPort(node.processIndex)]
+            var routes: [Route] = [.httpPort(node.processIndex)]
+            // A client that still holds a lease of the machine's former cluster does not ask the new one.
+            if !clients[node.processIndex].isStranded { routes.append(.clientPort(node.processIndex)) }
             if Self.isChosenByEndpoints(own.cluster, nodes) { routes.append(.endpoints([0, 1, 2])) }
             let dueAt = world.now + Self.limit + (isRestored ? Self.quarantine : 0)
             for route in routes where !promises.contains(where: { $0.route == route }) {

@@ -54,7 +54,8 @@ package enum Property {
         (49, "a command is dead before the next grant"),
         (50, "a leader with a low disk steps down"),
         (51, "a slow cluster keeps working"),
-        (52, "copies of disks do not vote"), (53, "a healthy majority serves"), (54, "mistakes give no second holder"),
+        (52, "copies of disks do not vote"), (53, "a healthy majority serves"),
+        (54, "mistakes give no second holder or outage"),
     ]
 
     /// A comparison with its own count, because it could be skipped while the rest of its property is evaluated.

@@ -96,7 +96,7 @@ package struct NodeReport: Hashable, Sendable {
     package var restore = Restore()
     /// What the sender sees itself. Its leader may not reach that node.
     package var rivals: Rivals = []
-    /// A restore of the sender's cluster that the sender has seen while it had a leader, or uninitialized.
+    /// A restore of the sender's cluster that has run while that cluster had a leader, or uninitialized.
     package var mistakenRestore = ClusterID.uninitialized
     package var stopStage = StopStage.running
     /// The index of the newest membership in the sender's log, committed or not.

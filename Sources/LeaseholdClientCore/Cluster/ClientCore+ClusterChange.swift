@@ -55,12 +55,12 @@ extension ClientCore {
         guard managedLeaseCount == 0, connections.wereAllTried(since: since) else { return false }
         // A restore begins with a single node, so one endpoint is enough for a successor.
         let isSuccessor = welcome.predecessor == cluster.id
-        // The survey has refused every acquire because of two clusters. Now the operator has stopped the client's own.
-        // If that cluster only has an outage, the move does no harm: the survey must still pass before an acquire.
-        let hasOutlastedConflict = survey.obstacle != nil
-        // One wrong address must not attract the client during an outage. A reinstall shows at most endpoints.
+        // The survey has found two clusters, and the operator may have stopped the one that the client had reached first. If
+        // that cluster only has an outage, the move does no harm: the survey must still pass before an acquire.
+        let isUndecided = survey.obstacle != nil
+        // One wrong address must not attract the client during an outage. After a reinstall, most endpoints agree.
         let isReinstall = connections.isReportedByMajority(welcome.cluster, since: since)
-        return isSuccessor || hasOutlastedConflict || isReinstall
+        return isSuccessor || isUndecided || isReinstall
     }
 
     /// - Parameter current: The endpoint whose connection already leads to the other cluster, if there is one.

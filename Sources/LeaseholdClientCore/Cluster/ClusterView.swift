@@ -5,7 +5,7 @@ import LeaseholdWire
 /// What a client knows of its cluster: the ID, the rules for leases, and another cluster that may have replaced it.
 ///
 /// A cluster that was restored from a backup has a new ID, usually at the same addresses. A client without a configured
-/// cluster ID stays with the first cluster that it reached. It moves to another one only when it holds no lease, and
+/// cluster ID stays with the cluster that its survey chose. It moves to another one only when it holds no lease, and
 /// when the other has been the only cluster with a leader at its endpoints for longer than requests last.
 ///
 /// One endpoint is enough if the other cluster names the client's as its predecessor. Any other cluster needs a majority of

@@ -138,6 +138,9 @@ struct ClusterCheckedCall: HTTPCall {
     private func failure(_ result: RequestResult, _ core: borrowing ClientCore) -> HTTPError {
         let answer: RequestAnswer
         do throws(HTTPError) { answer = try channel.answer(result) } catch { return error }
+        guard core.clusterID != .uninitialized else {
+            return HTTPError(.notReady, "nothing was done: this server belongs to no cluster yet")
+        }
         let hasLeader = if case .status(let status) = answer { status.leader != nil } else { false }
         return HTTPError(
             ErrorReport(

@@ -97,7 +97,7 @@ extension Automation {
         let unknown = NodeReport.Restore(isUnused: true, hasMetRival: true)
         report.restore = context.checkpoints.isEmpty ? unknown : context.restore ?? NodeReport.Restore()
         report.rivals = knownRivals(context)
-        report.mistakenRestore = objections.mistakenRestore ?? .uninitialized
+        report.mistakenRestore = objections.mistakenRestore
         report.hasLeader = context.leader != nil && context.leaderless <= reportLifetime
         (report.isReady, report.newestMembershipIndex) = (context.isReady, context.membershipIndex)
         if !context.committedMembership.members.isEmpty { report.membership = context.committedMembership }

@@ -87,7 +87,9 @@ extension Automation {
     /// The restored cluster that this node will join if it stays without a leader. ``Enrollment`` decides when.
     func successor(of cluster: ClusterID) -> ClusterID? {
         let hasLeader = trustedReports.contains { $0.cluster == cluster && $0.hasLeader }
-        let successors = rivals(of: cluster).filter { $0.isFollowed(byNodesOf: cluster) }.map(\.cluster)
+        let successors = rivals(of: cluster).filter {
+            $0.isFollowed(byNodesOf: cluster) && $0.declared.contains(declaration.own.peerAddress)
+        }.map(\.cluster)
         guard !hasLeader, successors.allSatisfy({ $0 == successors.first }) else { return nil }
         return successors.first
     }

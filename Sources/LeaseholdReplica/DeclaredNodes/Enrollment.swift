@@ -51,8 +51,9 @@ struct Enrollment {
         "keep all data directories, and run leasehold backup restore (manual: operate/backup-and-restore.md, Two histories)"
 
     static let rivalAdvice =
-        "correct the list, or keep the cluster that has granted leases, or any one; start the other nodes with empty "
-        + "directories (manual: operate/backup-and-restore.md, If the restore was a mistake)"
+        "take an unrelated cluster out of the list. After a restore, keep the cluster that has granted leases, or any one, "
+        + "and start the other nodes with empty directories "
+        + "(manual: operate/backup-and-restore.md, If the restore was a mistake)"
 
     /// The machine or its program would damage the next directory too.
     static let repeatedDivergenceAdvice = "repair or replace the machine, and start it with an empty directory"

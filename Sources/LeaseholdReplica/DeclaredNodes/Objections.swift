@@ -47,7 +47,7 @@ struct Objections: Sendable {
     /// The objection that suspends this node.
     private(set) var current: Objection?
     /// See ``NodeReport/mistakenRestore``.
-    private(set) var mistakenRestore: ClusterID?
+    private(set) var mistakenRestore = ClusterID.uninitialized
 
     var abstains: Bool {
         #if PLANTED_BUGS
@@ -101,6 +101,9 @@ struct Objections: Sendable {
         dropObjectionOfFormerSuccessor(report)
         let isSuccessor = isDeclared && report.membership?.predecessor == context.cluster
         if isSuccessor, context.leader != nil { mistakenRestore = report.cluster }
+        // In a rolling restart, each node passes that knowledge on to the next.
+        let isPeer = isDeclared && report.cluster == context.cluster
+        if isPeer, mistakenRestore == .uninitialized { mistakenRestore = report.mistakenRestore }
         guard let reason = reason(in: report, against: process, isSuccessor: isSuccessor, context) else { return }
         received.removeAll { $0.name == report.peerAddress }
         guard received.count < Self.maxCount else { return }
@@ -156,8 +159,9 @@ struct Objections: Sendable {
         if peers.contains(where: \.hasLeader) { received.removeAll { $0.reason == .replaced } }
         // The mistaken restore may have taken one of three machines. The cluster then has no leader while another node
         // restarts, but the third node remembers that it had one.
-        let mistakes = [mistakenRestore] + peers.map(\.mistakenRestore)
-        received.removeAll { $0.reason == .replaced && $0.isFromUnusedRestore && mistakes.contains($0.cluster) }
+        received.removeAll { [mistakenRestore] in
+            $0.reason == .replaced && $0.isFromUnusedRestore && $0.cluster == mistakenRestore
+        }
         current = received.first { objection in
             let isSenderTrusted = !copies.contains(objection.process) && !context.isBlocked(objection.name)
             guard isSenderTrusted else { return false }
@@ -219,7 +223,7 @@ extension Objections.Objection {
         case .replaced:
             return Problem(
                 .restoreConflict,
-                "\(name) was restored from a backup of this cluster and may grant leases, so it does not vote",
+                "\(name) was restored from a backup of this cluster and may grant leases, so this node does not vote",
                 next: "unless it joins that cluster within a minute, start it with an empty directory")
         }
     }

@@ -3,8 +3,6 @@
 import json
 import time
 
-import pytest
-
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
@@ -83,7 +81,6 @@ def test_old_majority_abstains_beside_an_unused_successor_and_says_that_it_will_
     assert not any(" restore_conflict " in node.said() for node in (restored, *old))
 
 
-@pytest.mark.nightly
 def test_unused_restore_does_not_stop_a_rolling_restart_of_the_two_other_nodes(stage):
     mistaken, *old = start_cluster(stage, 1, 2, 3).declared
     mistaken.kill()
@@ -95,7 +92,6 @@ def test_unused_restore_does_not_stop_a_rolling_restart_of_the_two_other_nodes(s
     for node in old:
         node.kill()
         # The other node loses its leader.
-        time.sleep(5)
+        time.sleep(4)
         node.start()
         line_of(node).value(None, "acquire", f"job/{node.id}")
-        time.sleep(2)

@@ -118,6 +118,8 @@ final class ObjectionsTests: XCTestCase {
         successor.restore.isUnused = true
         XCTAssertTrue(try isSuspended(by: successor, against: .unknown))
         scene["c"]?.mistakenRestore = successor.cluster
+        XCTAssertFalse(try isSuspended(by: scene["c"], against: .unknown))
+        scene["c"] = nil
         XCTAssertFalse(try isSuspended(by: successor, against: .unknown))
         successor.restore.isUnused = false
         XCTAssertTrue(try isSuspended(by: successor, against: .unknown))

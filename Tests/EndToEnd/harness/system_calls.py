@@ -104,6 +104,10 @@ class Journal:
         if data[:4] != b"LHJB" or len(data) < 96:
             return
         number, last = struct.unpack_from("<Q", data, 24)[0], struct.unpack_from("<Q", data, 64)[0]
+        is_sync_marker = data[10] & 1
+        if is_sync_marker:
+            assert number == self.synced_number or self.batches == 0, f"a marker covers batch {number}, which is not synced"
+            return
         # A batch is written only after the sync of the previous one has ended.
         assert number == self.synced_number + 1 or self.batches == 0, (
             f"batch {number} was written when the last synced batch was {self.synced_number}"

@@ -2,13 +2,14 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { test } from "node:test";
-import { ClusterClient } from "../dist/client.js";
+import { HTTPEndpoint } from "../dist/endpoint.js";
 import { lead } from "../dist/lead.js";
 import { stayRegistered } from "../dist/registration.js";
 import { holdOne } from "../dist/scope.js";
+import { Session } from "../dist/session.js";
 import { resolveSettings } from "../dist/settings.js";
 import { parseBody } from "../dist/wire.js";
-import { fakeSession, healthy, never, observe, options, REFUSED, refusal, SILENT } from "./fakes.mjs";
+import { FakeClock, fakeSession, healthy, never, observe, options, REFUSED, refusal, SILENT } from "./fakes.mjs";
 
 const read = { method: "GET", path: "lease", parse: parseBody };
 const change = { method: "POST", path: "update", body: "{}", change: "once", parse: parseBody };
@@ -142,6 +143,29 @@ async function serve(t, status, headers, body = {}) {
   return server.address().port;
 }
 
+/** Reads over real connections. The clock stands still during each attempt, so a busy machine causes no timeout. */
+async function readFrom(addresses) {
+  const settings = resolveSettings({ endpoints: addresses }, {});
+  const responses = [];
+  class ObservedEndpoint extends HTTPEndpoint {
+    send(message) {
+      const attempt = super.send(message);
+      responses.push(attempt.response);
+      return attempt;
+    }
+  }
+  const clock = new FakeClock();
+  const endpoints = settings.endpoints.map((url) => new ObservedEndpoint(url, settings));
+  const { requests } = new Session(clock, endpoints, { timeoutMs: 500, holder: "test", onWarning() {} });
+  const result = requests.send(read).finally(() => requests.close());
+  const outcome = observe(result);
+  while (!outcome.error && clock.now() <= 500) {
+    await Promise.allSettled(responses);
+    await clock.advance(10);
+  }
+  return result;
+}
+
 test("a mistake has its own code only if all endpoints show it", { timeout: 60_000 }, async (t) => {
   const at = async (...answer) => `127.0.0.1:1:${await serve(t, ...answer)}`;
   const down = "127.0.0.1:1:1";
@@ -150,7 +174,7 @@ test("a mistake has its own code only if all endpoints show it", { timeout: 60_0
   const secure = await at(400, { "Leasehold-Api": "1" }, refusal(400, "tls_required"));
   const cases = [
     [[down], "unreachable", /127.0.0.1:1 .*connection refused/],
-    [[down, await at(502, {})], "unreachable", /a proxy or another program.*502/],
+    [[down, await at(502, {})], "unreachable", /a proxy or another program.*502.*7601/],
     [[newer, newer], "not_supported", /version 2.*upgrade/],
     [[newer, wrongPort], "unreachable", /version 2.*upgrade/],
     [[wrongPort], "usage", /HOST\[:PORT\[:HTTP_PORT]]/],
@@ -159,9 +183,5 @@ test("a mistake has its own code only if all endpoints show it", { timeout: 60_0
     [[`http://${secure.replace(":1:", ":")}`], "tls_required", /use https:.*LEASEHOLD_TLS/],
     [[`https://${secure.replace(":1:", ":")}`], "tls_not_spoken", /do not use TLS.*LEASEHOLD_TLS/],
   ];
-  const check = async ([endpoints, code, message]) => {
-    const client = new ClusterClient({ endpoints, requestTimeoutMs: 2000 }, {});
-    await assert.rejects(client.get("a"), { code, message }).finally(() => client.close());
-  };
-  await Promise.all(cases.map(check));
+  for (const [endpoints, code, message] of cases) await assert.rejects(readFrom(endpoints), { code, message });
 });

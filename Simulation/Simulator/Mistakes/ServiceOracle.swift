@@ -90,7 +90,7 @@ struct ServiceOracle {
         return nodes.contains { $0.facts.cluster == cluster && rivals.contains(where: $0.node.lists) }
     }
 
-    /// Whether a node is a voter, and the healthy nodes are a majority, in each membership that one of them knows.
+    /// Whether a node is a voter, and the healthy nodes are a majority, in the membership of each healthy node.
     private static func isInHealthyMajority(_ own: SimulatedNode.Facts, _ healthy: [World.RunningNode]) -> Bool {
         let peers = healthy.map(\.facts).filter { $0.cluster == own.cluster }
         return peers.allSatisfy { peer in

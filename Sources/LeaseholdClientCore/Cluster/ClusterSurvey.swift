@@ -31,7 +31,8 @@ struct ClusterSurvey: Sendable {
     /// A cluster that has answered in a recent round.
     private struct Sighting: Sendable {
         let cluster: ClusterID
-        let address: String
+        /// Where it has answered, for messages.
+        let addresses: String
         let seenAt: MonotonicTime
         /// Nil if it had a leader.
         let leaderlessSince: MonotonicTime?
@@ -140,12 +141,13 @@ struct ClusterSurvey: Sendable {
     private mutating func recordSightings(_ answers: SurveyAnswers, now: MonotonicTime) {
         sightings.removeAll { now - $0.seenAt >= ClientTiming.clusterChangeDelay }
         for answer in answers.all {
-            let hasLeader = answers.all.contains { $0.cluster == answer.cluster && $0.hasLeader }
+            let alike = answers.all.filter { $0.cluster == answer.cluster }
+            let hasLeader = alike.contains(where: \.hasLeader)
             let since = sightings.first { $0.cluster == answer.cluster }?.leaderlessSince ?? now
             sightings.removeAll { $0.cluster == answer.cluster }
             sightings.append(
                 Sighting(
-                    cluster: answer.cluster, address: answer.address, seenAt: now,
+                    cluster: answer.cluster, addresses: alike.map(\.address).joined(separator: ", "), seenAt: now,
                     leaderlessSince: hasLeader ? nil : since))
         }
     }
@@ -157,10 +159,13 @@ struct ClusterSurvey: Sendable {
             let isReplaced = sighting.cluster == own.predecessor && leaderless >= ClientTiming.clusterChangeDelay
             return !isReplaced
         }
-        guard let mixture = Refusal(mixing: candidates.map { ($0.address, $0.cluster) }) else { return nil }
+        guard let mixture = Refusal(mixing: candidates.map { ($0.addresses, $0.cluster) }) else { return nil }
+        let isRestore = candidates.contains { $0.cluster == own.predecessor }
+        let hint = isRestore ? ", or wait until the old nodes have joined the restored cluster" : ""
         return Refusal(
             .unreachable,
-            message: "only cluster \(own.id) has a leader, but it may be the wrong one, because \(mixture.message)")
+            message: "only cluster \(own.id) has a leader, but it may be the wrong one, because \(mixture.message)"
+                + hint)
     }
 
     private mutating func startProbe(of address: String, in round: inout Round, _ context: inout ClientContext) {
@@ -228,6 +233,11 @@ struct ClusterSurvey: Sendable {
 }
 
 extension ClientCore {
+    /// Whether a request must not be sent yet, because the survey has not passed.
+    func awaitsSurvey(_ index: Int) -> Bool {
+        !survey.hasPassed && (configuration.surveysBeforeAnyRequest || requests[index].mayCreateClaim)
+    }
+
     /// Whether the driver should call ``surveyAddresses(_:)`` before the turn.
     package var isSurveying: Bool { survey.isRunning || (!survey.hasPassed && requests.count > 0) }
 

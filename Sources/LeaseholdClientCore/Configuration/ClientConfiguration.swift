@@ -36,6 +36,8 @@ package struct ClientConfiguration: Sendable {
     package var beginsAtFirstEndpoint = false
     /// Whether the first acquire waits for a ``ClusterSurvey``. A client with a ``clusterID`` needs none.
     package var surveysEndpoints = false
+    /// Whether all other requests wait for that survey too, because the caller has already seen several clusters.
+    package var surveysBeforeAnyRequest = false
     /// Keeps a connection to a second node while there are leases. After a failure of its node, the first renewal
     /// then needs no new connection, which takes long with TLS.
     package var keepsSpareConnection = false

@@ -441,7 +441,7 @@ extension ClientCore {
         case .ready, .backingOff, .inFlight, .awaitingNotice:
             if requests[index].kind == .keepAlive {
                 handleRenewalTimeout(index)
-            } else if phase == .ready, requests[index].mayCreateClaim, context.now < survey.earliestTimeout {
+            } else if phase == .ready, awaitsSurvey(index), context.now < survey.earliestTimeout {
                 requests.postponeDeadline(of: index, to: survey.earliestTimeout)
             } else if context.now >= requests[index].deadline {
                 completeUnanswered(index, timeoutReason(index))
@@ -455,7 +455,7 @@ extension ClientCore {
     }
 
     private func timeoutReason(_ index: Int) -> NotDone {
-        if requests[index].mayCreateClaim, let obstacle = survey.obstacle, connections.hasRoute(now: context.now) {
+        if awaitsSurvey(index), let obstacle = survey.obstacle, connections.hasRoute(now: context.now) {
             return .unreachable(obstacle)
         }
         guard let refusal = requests[index].lastRefusal else { return .unreachable(unreachableReason) }

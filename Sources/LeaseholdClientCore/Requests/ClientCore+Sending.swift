@@ -22,7 +22,7 @@ extension ClientCore {
     /// Sends an attempt of a request. Returns false if the request has to wait.
     private mutating func send(_ index: Int) -> Bool {
         recordDemand(of: index)
-        if !survey.hasPassed, requests[index].mayCreateClaim {
+        if awaitsSurvey(index) {
             survey.isWanted = true
             guard connections.hasRoute(now: context.now) else { return false }
             survey.beginRound(for: cluster, connections, &context)

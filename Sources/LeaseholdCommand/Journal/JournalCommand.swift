@@ -11,7 +11,7 @@ extension Subcommand {
         summary: "Show the journal of a node, and any damage (preview).",
         details: """
             Changes nothing. Stop the node first, or the end of the log may look incomplete. An incomplete last write is
-            normal after a crash: the next start removes it. Damage with valid data after it is reported as
+            normal after a crash: the next start removes it. Damage to data that had been synced is reported as
             first_damage, and the node refuses to start with it. The command then exits with 65 after its result.
             """,
         prerequisite: "after leasehold dev has run",

@@ -39,33 +39,40 @@ package struct ClientSession: ~Copyable {
     package init(_ arguments: Arguments, waits: Bool = false) throws(CommandError) {
         let (endpoints, areDefault) = (try arguments.endpoints(), arguments.hasDefaultEndpoints)
         let timeout = try arguments.timeout()
-        var survey: (chosen: ClusterID?, first: Endpoint?) = (nil, nil)
+        var finding = ClusterProbe.Finding.nothing
         do throws(CommandError) {
-            survey = try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: areDefault, within: timeout)
+            finding = try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: areDefault, within: timeout)
         } catch {
             guard waits, error.errorClass == .unavailable, error.code != .wrongCluster else { throw error }
         }
-        try self.init(endpoints, timeout, areDefault: areDefault, beginningAt: survey.first)
-        if let chosen = survey.chosen { loop.cores[coreIndex].skipSurvey(choosing: chosen) }
+        try self.init(endpoints, timeout, areDefault: areDefault, after: finding)
+        if case .certain(let chosen) = finding { loop.cores[coreIndex].skipSurvey(choosing: chosen) }
     }
 
     /// Creates a client of the cluster at these endpoints.
-    init(_ endpoints: [Endpoint], _ timeout: Nanoseconds, areDefault: Bool = false, beginningAt first: Endpoint? = nil)
+    init(
+        _ endpoints: [Endpoint], _ timeout: Nanoseconds, areDefault: Bool = false,
+        after finding: ClusterProbe.Finding = .nothing
+    )
         throws(CommandError)
     {
-        do throws(SystemError) { try self.init(dialing: endpoints, timeout, areDefault, first) } catch {
+        do throws(SystemError) { try self.init(dialing: endpoints, timeout, areDefault, finding) } catch {
             throw CommandError(error)
         }
     }
 
-    private init(dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ areDefault: Bool, _ first: Endpoint?)
+    private init(
+        dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ areDefault: Bool, _ finding: ClusterProbe.Finding
+    )
         throws(SystemError)
     {
         let certificates: DialCertificates? = try .required()
+        let first: Endpoint? = if case .restored(let endpoint) = finding { endpoint } else { nil }
         let ordered = first.map { first in [first] + endpoints.filter { $0 != first } } ?? endpoints
         var configuration = ClientConfiguration(endpoints: ordered.map(\.description))
         configuration.beginsAtFirstEndpoint = first != nil
         configuration.surveysEndpoints = true
+        configuration.surveysBeforeAnyRequest = finding == .ambiguous
         (configuration.failsWhenRefused, configuration.hasDefaultEndpoints) = (true, areDefault)
         configuration.requestTimeout = timeout
         configuration.keepsSpareConnection = certificates != nil

@@ -59,6 +59,17 @@ extension ClusterProbe {
 /// A client stays with the first cluster that it reaches. If the endpoints belong to several by mistake, that would be
 /// an arbitrary one, so such endpoints are refused.
 extension ClusterProbe {
+    /// What a quick look at the endpoints has shown. Unless it is certain, the client's own survey decides before an acquire.
+    enum Finding: Equatable {
+        /// Most endpoints name this cluster, and only it has a leader.
+        case certain(ClusterID)
+        /// This endpoint leads to a restored cluster, and the others that have answered lead to its predecessor.
+        case restored(at: Endpoint)
+        /// The cluster with a leader may be a stranger beside an outage of production. Not even a `revoke` must reach it.
+        case ambiguous
+        case nothing
+    }
+
     /// A running node answers at once.
     private static var firstClusterTimeout: Nanoseconds { .milliseconds(250) }
 
@@ -69,24 +80,23 @@ extension ClusterProbe {
     }
 
     /// Throws if the endpoints belong to different clusters with leaders, as far as they answer soon.
-    /// - Returns: The cluster with a leader, if most endpoints name it. Without that, the client's own survey decides before an
-    ///   acquire. Also the endpoint to begin with, if several clusters have answered.
     static func requireSingleCluster(at endpoints: [Endpoint], areDefault: Bool, within timeout: Nanoseconds)
-        throws(CommandError) -> (chosen: ClusterID?, first: Endpoint?)
+        throws(CommandError) -> Finding
     {
-        guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return (nil, nil) }
+        guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return .nothing }
         let probe = try askOrFail(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
         // One name may lead to a load balancer, and its next node may accept the identity.
         if endpoints.count > 1, let mistake = probe.mistake(areDefault: areDefault) { throw mistake }
         if let conflict = probe.answers.conflict { throw CommandError(conflict) }
         let answers = probe.answers.all
-        guard let leading = answers.first(where: \.hasLeader) else { return (nil, nil) }
-        let majority = answers.first { probe.answers.isNamedByMajority($0.cluster, of: probe.addresses) }
-        if majority?.cluster == leading.cluster { return (leading.cluster, nil) }
-        // During an outage of production, a command such as `revoke` must not go to a stranger at one endpoint.
-        if let majority, !probe.predecessors.contains(majority.cluster) { return (nil, Endpoint(majority.address)) }
-        let isMixed = answers.contains { $0.cluster != leading.cluster }
-        return (nil, isMixed ? Endpoint(leading.address) : nil)
+        guard let leading = answers.first(where: \.hasLeader) else { return .nothing }
+        if probe.answers.isNamedByMajority(leading.cluster, of: probe.addresses) { return .certain(leading.cluster) }
+        let others = answers.map(\.cluster).filter { $0 != leading.cluster }
+        guard !others.isEmpty else { return .nothing }
+        guard others.allSatisfy(probe.predecessors.contains), let endpoint = Endpoint(leading.address) else {
+            return .ambiguous
+        }
+        return .restored(at: endpoint)
     }
 
     /// Throws if there are different clusters. Nodes that belong to none yet are ignored.

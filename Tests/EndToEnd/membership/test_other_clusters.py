@@ -3,6 +3,8 @@
 import json
 import time
 
+import pytest
+
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
@@ -55,6 +57,20 @@ def test_http_port_serves_its_own_cluster_and_no_other(stage):
     assert "token" not in acquire_over_http(first, "job")
     second.start()
     wait_for(lambda: acquire_over_http(first, "job").get("error") == "held", 30, "the answer of the node's cluster")
+
+
+# The command sees only the nodes that answer within 100 ms.
+@pytest.mark.nightly
+@pytest.mark.alone
+def test_command_does_not_reach_a_stranger_while_production_has_no_leader(stage):
+    first, second, _, stranger = start_cluster(stage, 1, 2).nodes.values()
+    start_stranger(stranger)
+    line_of(stranger).value(None, "acquire", "job", "--ttl", "10m")
+    second.kill()
+    wait_for(lambda: not (first.status() or {"leader": True})["leader"], 30, "the loss of the leader")
+    line = CommandLine(stage.binary, ",".join(node.client_address for node in (stranger, first, second)))
+    message = line.failure(69, "unreachable", "revoke", "job", "--timeout", "3s")["message"]
+    assert stranger.client_address in message and first.client_address in message
 
 
 def test_restored_cluster_only_reports_a_stranger_after_its_quarantine(stage):

@@ -43,9 +43,20 @@ package struct FailoverFigures: Hashable, Sendable {
             + "smallest margin \(smallestMargin.map { "\($0.milliseconds) ms" } ?? "none")"
     }
 
+    /// Checks that all clients hold their leases, if the fault has ended long enough before (property 55).
+    func checkRecovery(at milliseconds: Int, _ findings: inout Findings) {
+        guard let fault, milliseconds >= fault.at + fault.lasts + FailoverPlan.recoveryTime else { return }
+        findings.countEvaluation(of: 55)
+        guard holders < clients else { return }
+        findings.add(
+            55, by: "the clients", "hold \(holders) of \(clients) leases",
+            "fault #\(fault.number) ended a minute ago: \(summary)")
+    }
+
     /// Checks a period that is over: no lease is lost (property 46), one leader is elected (47), and clients dial a few
-    /// times (48).
+    /// times (48). None of this is promised for a long pause.
     func check(_ findings: inout Findings) {
+        if let fault, fault.kind == .pause, fault.lasts > FailoverPlan.toleratedPause { return }
         let period = fault.map { "after fault #\($0.number)" } ?? "at the start"
         if fault != nil, holders + losses >= clients { findings.countEvaluation(of: 46) }
         if losses > 0 {

@@ -51,6 +51,7 @@ final class FailoverScene {
         }
         finished.append(figures)
         figures.check(&world.findings)
+        figures.checkRecovery(at: milliseconds, &world.findings)
     }
 
     /// Adds a client, and schedules the next. All share one machine, because each pair of machines has a path.
@@ -64,4 +65,9 @@ final class FailoverScene {
             addClient(to: world)
         }
     }
+}
+
+extension World {
+    /// Whether the time has passed in which the clients of a ``FailoverPlan`` connect without cost.
+    var hasFleetSettled: Bool { now / 1_000_000 >= plan.failover?.settledAt ?? 0 }
 }

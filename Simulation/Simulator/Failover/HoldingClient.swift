@@ -2,12 +2,13 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 
-/// A client that acquires one lease and keeps it: the production core, configured as the SDK does.
+/// A client that keeps one lease, and acquires it again after a loss: the production core, configured as the SDK does.
 ///
 /// It records no history, so that a run can have very many.
 final class HoldingClient: CoreProcess {
     private unowned let scene: FailoverScene
-    private var needsLease = true
+    private var nextAcquireAt = MonotonicTime.zero
+    private var pacer: RetryPacer
     /// The first client of a large fleet makes room for the others.
     private var raisesStateLimit: Bool
     private var heldUntil = MonotonicTime.zero
@@ -16,11 +17,12 @@ final class HoldingClient: CoreProcess {
 
     init(in scene: FailoverScene, _ world: World) {
         self.scene = scene
+        pacer = RetryPacer(seed: world.plan.seed &+ UInt64(scene.clients.count))
         raisesStateLimit = scene.clients.isEmpty && scene.plan.clients > 50_000
         super.init(label: "client \(scene.clients.count + 1)", world)
     }
 
-    override var deadline: MonotonicTime { needsLease ? .zero : core.deadline }
+    override var deadline: MonotonicTime { min(nextAcquireAt, core.deadline) }
 
     private var leaseName: String { "holders/\(processIndex)" }
 
@@ -28,12 +30,14 @@ final class HoldingClient: CoreProcess {
     var marks: MarkSet<ClientMark> { core.marks }
 
     override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
-        guard exchange(&needsLease, with: false) else { return }
+        guard now >= nextAcquireAt else { return }
+        nextAcquireAt = .never
         if exchange(&raisesStateLimit, with: false) {
             _ = try core.submit(.settings([SettingChange(.stateBytes, 1 << 30)]), now: now)
             return
         }
-        let acquire = Acquire(name: leaseName, holder: label, ttl: .milliseconds(Int64(scene.plan.ttl)))
+        var acquire = Acquire(name: leaseName, holder: label, ttl: .milliseconds(Int64(scene.plan.ttl)))
+        acquire.wait = .forever
         _ = try core.acquire(acquire, isManaged: true, now: now)
     }
 
@@ -43,14 +47,15 @@ final class HoldingClient: CoreProcess {
             dialCount += 1
             scene.figures.recordDial(ofClientWith: dialCount)
         case .completed(_, .done(.acquired(let claim))) where claim.lease != nil:
+            if heldUntil == .zero { scene.everGranted += 1 }
             heldUntil = claim.heldUntil
+            pacer.recordSuccess()
             if case .holding(let token, _) = claim.status {
                 world.record(.holds, processIndex, value: token.rawValue) { leaseName }
             }
             world.statistics.tenures += 1
             scene.figures.holders += 1
-            scene.everGranted += 1
-        case .completed: needsLease = true
+        case .completed: nextAcquireAt = now + pacer.nextDelay()
         case .leaseChanged(_, .held(let until)):
             if heldUntil > .zero, until > heldUntil { scene.figures.recordRenewal(margin: heldUntil - now) }
             heldUntil = until
@@ -59,6 +64,7 @@ final class HoldingClient: CoreProcess {
             world.record(.log, processIndex) { "loses its lease: \(reason)" }
             scene.figures.holders -= 1
             scene.figures.losses += 1
+            nextAcquireAt = now + pacer.nextDelay()
         default: break
         }
     }

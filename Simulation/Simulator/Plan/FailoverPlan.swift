@@ -1,10 +1,14 @@
 import DiskSimulator
 import LeaseholdBase
 
-/// Many clients that hold one lease each, while the faults of the plan kill leaders. Times are in milliseconds.
+/// Many clients that hold one lease each, while the faults of the plan stop nodes. Times are in milliseconds.
 package struct FailoverPlan: Codable, Hashable, Sendable {
     /// The most clients.
     package static let maxClients = 500_000
+    /// A longer pause of the nodes may cost leases.
+    static let toleratedPause = 3_000
+    /// This long after the end of a fault, all clients must hold their leases again.
+    static let recoveryTime = 60_000
 
     /// Number of clients.
     package var clients: Int
@@ -13,7 +17,7 @@ package struct FailoverPlan: Codable, Hashable, Sendable {
 
     /// The clients start evenly over this time: two renewal intervals, so that their renewals are spread evenly too.
     var startDuration: Int { ttl * 2 / 3 }
-    /// By this time, all clients have their leases and connections. Until then, handshakes cost nothing: real clients
+    /// By this time, all clients have their leases and connections. Until then, connecting costs nothing: real clients
     /// start over minutes or days.
     var settledAt: Int { startDuration + 35_000 }
 
@@ -38,10 +42,14 @@ extension Plan {
         snapshots = nil
     }
 
-    /// Creates a plan of the profile `failover`: 100 to 200 clients that stand for up to 10,000.
+    /// Creates a plan of the profile `failover`: 100 to 200 clients that stand for thousands.
     init(failoverSeed seed: UInt64) {
         var random = SeededChoices(seed: seed).randomSource(.plan)
         let clients = random.integer(in: 100...200)
+        if random.chance(1, in: 2) {
+            self.init(seed: seed, clientsAtHalfOfTheCapacity: clients, &random)
+            return
+        }
         var processor = ProcessorPlan()
         processor.percent = 25 << random.integer(in: 0...1)
         processor.clientWeight = random.integer(in: 6_000...10_000) / clients
@@ -54,6 +62,32 @@ extension Plan {
         killLeaders([first, last], every: 60_000, downtime: random.integer(in: 2_000...20_000))
         // Two TTLs show all losses.
         faultDuration -= 30_000
+    }
+
+    /// Creates a plan in which renewals need half of the leader's processor time. First comes a fault that must cost no
+    /// lease. Then all nodes pause for longer than the TTL, so that the whole fleet acquires again at once.
+    private init(seed: UInt64, clientsAtHalfOfTheCapacity clients: Int, _ random: inout RandomSource) {
+        var processor = ProcessorPlan()
+        processor.percent = random.integer(in: 2...5)
+        let fleet = FailoverPlan(clients: clients)
+        processor.clientWeight = processor.capacityOfThreeNodes(ttl: fleet.ttl) / 2 / clients
+        self.init(seed: seed, nodes: 3, failoverClients: clients, processor)
+        let all = Fault.Target.processIndices([0, 1, 2])
+        faultDuration = fleet.settledAt + random.integer(in: 0...5_000)
+        switch random.integer(in: 0...2) {
+        case 0: appendFault(.crash, of: .leader, lasting: 2_000, calm: 10_000)
+        case 1: appendFault(.pause, of: all, lasting: FailoverPlan.toleratedPause, calm: 10_000)
+        default:
+            for node in 0..<3 { appendFault(.gracefulStop, of: .processIndices([node]), lasting: 2_000, calm: 10_000) }
+        }
+        faultDuration += fleet.ttl
+        appendFault(.pause, of: all, lasting: fleet.ttl + 5_000, calm: FailoverPlan.recoveryTime)
+    }
+
+    /// Extends the run by a fault, and by a time without faults after it. Times are in milliseconds.
+    private mutating func appendFault(_ kind: FaultKind, of target: Fault.Target, lasting: Int, calm: Int) {
+        faults.append(Fault(number: faults.count + 1, kind: kind, at: faultDuration, lasts: lasting, target: target))
+        faultDuration += lasting + calm
     }
 
     /// Stops the leader once for each kind of fault, after the clients have settled. The run ends an interval after the

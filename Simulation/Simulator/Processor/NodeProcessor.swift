@@ -56,7 +56,7 @@ final class NodeProcessor {
         switch input {
         case .accepted(let connection, let kind, _):
             if kind == .client { clients[connection] = () }
-            charge(ProcessorCosts.accept, for: connection, world)
+            if world.hasFleetSettled { charge(ProcessorCosts.accept, for: connection, world) }
         case .received(let connection, let bytes):
             if !exchange(&hasRead, with: true) { charge(ProcessorCosts.read + encryptionCost, for: connection, world) }
             chargeFrames(in: bytes, from: connection, world)

@@ -167,7 +167,7 @@ final class SimulatedHandshakes {
     }
 
     private func cost(ofStepOf handshake: Handshake, isAbandoned: Bool, _ world: World) -> Nanoseconds {
-        guard world.now / 1_000_000 >= world.plan.failover?.settledAt ?? 0 else { return .zero }
+        guard world.hasFleetSettled else { return .zero }
         let cost =
             isAbandoned
             ? ProcessorCosts.abandonedHandshakeStep

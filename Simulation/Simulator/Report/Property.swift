@@ -56,6 +56,7 @@ package enum Property {
         (51, "a slow cluster keeps working"),
         (52, "copies of disks do not vote"), (53, "a healthy majority serves"),
         (54, "mistakes give no second holder or outage"),
+        (55, "an overload ends with its cause"),
     ]
 
     /// A comparison with its own count, because it could be skipped while the rest of its property is evaluated.

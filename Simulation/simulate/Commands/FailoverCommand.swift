@@ -59,5 +59,5 @@ extension Subcommand {
 
 extension FailoverFigures {
     /// The figures with a label of 12 columns.
-    var line: String { (fault.map { "kill \($0.number)" } ?? "start").padding(to: 12) + summary }
+    var line: String { (fault.map { "fault \($0.number)" } ?? "start").padding(to: 12) + summary }
 }

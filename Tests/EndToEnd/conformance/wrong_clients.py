@@ -8,7 +8,7 @@ from harness.wrong_client import WrongClient
 CLAIMS, REQUESTS, RENEWALS = "_core/claims.py", "_core/requests.py", "_core/renewals.py"
 CLEANUPS, MEMBERSHIP, GROUP = "_core/cleanups.py", "_core/membership.py", "_core/group.py"
 CLUSTER, SURVEY = "_core/cluster.py", "_core/survey.py"
-RENEWAL_DEADLINE = "min(now + RENEWAL_TIMEOUT, valid_until)"
+RENEWAL_DEADLINE = "min(now + max(RENEWAL_TIMEOUT, 4 * patience), valid_until)"
 PAUSE = "self.random.uniform(0.5, 1.0) * min(request.silence, 0.05 * rounds)"
 
 WRONG_CLIENTS = [
@@ -97,7 +97,25 @@ WRONG_CLIENTS = [
         "rule05_renews_at_a_silent_node",
         "rule05_holder_leaves_a_silent_node",
         "was lost",
-        [(RENEWALS, "silence=min(claim.silence for claim in batch)", "silence=RENEWAL_TIMEOUT")],
+        [(RENEWALS, "patience=patience", "patience=RENEWAL_TIMEOUT")],
+    ),
+    WrongClient(
+        "rule05_repeats_a_renewal_every_second",
+        "rule05_slow_answer_causes_no_further_attempt",
+        "attempts for",
+        [(RENEWALS, "patience=patience", "patience=1.0")],
+    ),
+    WrongClient(
+        "rule05_closes_sent_attempts",
+        "rule05_very_slow_nodes_keep_their_connections",
+        "new connections",
+        [(REQUESTS, "if attempt.is_sent and now < request.open_until(attempt):", "if False:")],
+    ),
+    WrongClient(
+        "rule05_repeats_an_open_attempt",
+        "rule05_slow_node_has_one_open_attempt",
+        "attempts at the slow node",
+        [(REQUESTS, "if now < request.open_until(replaced):", "if False:")],
     ),
     WrongClient(
         "rule05_acquires_at_a_silent_node",

@@ -68,6 +68,22 @@ func (a *attempt) end() (wasSent bool) {
 	return wasSent
 }
 
+// replacedAttempt returns the attempt that has to end before another one starts at an endpoint, or nil.
+func (r *request) replacedAttempt(inFlight []*attempt, endpoint, endpointCount int) *attempt {
+	isRenewal := r.patience > 0
+	sameEndpoint := slices.IndexFunc(inFlight, func(a *attempt) bool { return a.endpoint == endpoint })
+	switch {
+	// A single endpoint may be a load balancer, which leads to several nodes.
+	case isRenewal && sameEndpoint >= 0 && endpointCount > 1:
+		return inFlight[sameEndpoint]
+	case len(inFlight) < maxAttemptsInFlight:
+		return nil
+	case isRenewal:
+		return inFlight[0]
+	}
+	return inFlight[1] // The oldest stays, so that a slow cluster has the whole timeout to answer.
+}
+
 // sendAttempts tries the endpoints in turn. A silent node does not end an attempt: the next one starts beside it, and
 // the first answer counts.
 func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
@@ -82,7 +98,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		// The next attempt at a suspect endpoint needs a new connection.
 		isSuspect  = make([]bool, count)
 		ended      = make(chan *attempt)
-		timer      = time.NewTimer(r.silence + r.hold)
+		timer      = time.NewTimer(max(r.patience, r.silence+r.hold))
 		earlyTimer <-chan time.Time
 	)
 	if r.firstEndpoint != nil {
@@ -111,21 +127,37 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	}
 	start := func(delay time.Duration) {
 		index := (first + started) % count
-		if len(inFlight) == maxAttemptsInFlight {
-			finish(inFlight[1], false) // The oldest stays, so that a slow cluster has the whole timeout to answer.
+		if replaced := r.replacedAttempt(inFlight, index, count); replaced != nil {
+			finish(replaced, false)
 		}
 		if isSuspect[index] {
 			isSuspect[index] = false
-			c.endpoints[index].transport(r.message).CloseIdleConnections()
+			c.endpoints[index].closeIdleConnections()
 		}
-		latest = c.startAttempt(ctx, index, c.nextMessage(r, started == 0), delay, ended)
+		parent := ctx
+		if r.patience > 0 {
+			parent = c.running // The attempt may outlive its request.
+		}
+		latest = c.startAttempt(parent, index, c.nextMessage(r, started == 0), delay, ended)
 		inFlight = append(inFlight, latest)
 		started++
 	}
+	scheduleNext := func() {
+		if started%count == 0 {
+			timer.Reset(backoff(started/count, minSilence, r.silence))
+		} else {
+			timer.Reset(0)
+		}
+	}
 	defer func() {
 		timer.Stop()
-		for len(inFlight) > 0 {
-			finish(inFlight[0], false)
+		for _, a := range slices.Clone(inFlight) {
+			if r.patience > 0 && r.isAnswered && a.state.Load() == attemptSent {
+				// Closing the connection would cost a slow node another handshake.
+				time.AfterFunc(r.timeToFinish(a, c.now()), a.cancel)
+			} else {
+				finish(a, false)
+			}
 		}
 	}()
 
@@ -140,7 +172,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			if started == 1 && len(inFlight) == 1 && c.early.spend() {
 				silent++
 				start(earlyAnswerDelay)
-				timer.Reset(nextSilence(r.silence, r.ttl, silent))
+				timer.Reset(r.allowedSilence(silent))
 			}
 		case <-timer.C:
 			if slices.Contains(inFlight, latest) {
@@ -161,8 +193,14 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				timer.Reset(minSilence)
 				continue
 			}
+			if open := r.replacedAttempt(inFlight, (first+started)%count, count); open != nil && r.timeToFinish(open, c.now()) > 0 {
+				latest = nil
+				started++
+				scheduleNext()
+				continue
+			}
 			start(0)
-			timer.Reset(nextSilence(r.silence, r.ttl, silent))
+			timer.Reset(r.allowedSilence(silent))
 		case a := <-ended:
 			if !slices.Contains(inFlight, a) {
 				continue
@@ -180,7 +218,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				return failure
 			case refused:
 				report(a, failure)
-				if r.isRenewal {
+				if r.hasClaimList {
 					c.cluster.recordFailure(a.endpoint) // The leases must not depend on one endpoint being right.
 				}
 				return failure
@@ -205,10 +243,8 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			if verdict == unusable && !c.endpoints[a.endpoint].isReported.Swap(true) {
 				c.log.warn("cannot use an endpoint", "endpoint", c.endpoints[a.endpoint].url.String(), "error", failure)
 			}
-			if a == latest && started%count == 0 {
-				timer.Reset(backoff(started/count, minSilence, r.silence))
-			} else if a == latest {
-				timer.Reset(0)
+			if a == latest {
+				scheduleNext()
 			}
 		}
 	}
@@ -271,7 +307,7 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 	case failure.Class == ClassUnknown:
 		failure = unreachableError(rankNodeError, "%s fails with %s: %s", endpoint.url, failure.Code, failure.Message)
 	}
-	if v = classify(failure, resp.StatusCode); v == conclusive && r.isRenewal {
+	if v = classify(failure, resp.StatusCode); v == conclusive && r.hasClaimList {
 		v = refused // The results of claims are in the list, so this error concerns the endpoint.
 	}
 	return failure, v, isResolved

@@ -91,7 +91,7 @@ func TestLeasesShareRenewalsAndPassASilentNode(t *testing.T) {
 		for _, r := range f.received("renew") {
 			got = append(got, fmt.Sprint(r.node, " ", r.at, " ", len(r.Claims)))
 		}
-		expect(t, "renewals", fmt.Sprint(got), "[a 5s 20 b 6s 20 b 11s 20 b 16s 20]")
+		expect(t, "renewals", fmt.Sprint(got), "[a 5s 20 b 8s 20 b 13s 20 b 18s 20]")
 	})
 }
 

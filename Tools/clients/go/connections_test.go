@@ -35,19 +35,28 @@ func TestOnlyEndpointGetsANewConnectionBecauseItMayBeALoadBalancer(t *testing.T)
 	})
 }
 
-func TestSlowAnswersLeaveTheConnectionOfRenewalsOpen(t *testing.T) {
+func TestFirstRenewalUsesTheConnectionOfTheAcquire(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, _ Lease) error {
-			time.Sleep(5*time.Second + 1)
-			f.on("cluster", fakeReply{status: 200, delay: 4500 * time.Millisecond})
-			expectError(t, client.call(ctx, clusterRequest()), nil)
+		client.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error {
 			dials := f.dials.Load()
-			time.Sleep(time.Second)
-			expect(t, "renewals", len(f.received("renew")), 2)
+			time.Sleep(6 * time.Second)
+			expect(t, "renewals", len(f.received("renew")), 1)
 			expect(t, "connections", f.dials.Load(), dials)
 			return nil
 		})
 	})
+}
+
+func TestRenewalWaitsForEachSilentNodeForAFifthOfTheTTL(t *testing.T) {
+	for _, endpoints := range [][]string{{"a"}, {"a", "b", "c"}} {
+		simulateAt(t, endpoints, func(t *testing.T, client *Client, f *fakeCluster) {
+			f.on("renew", fakeReply{})
+			expectError(t, client.WithLease(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
+			if got := gaps(f.received("renew")); !slices.Equal(got, slices.Repeat([]time.Duration{3 * time.Second}, 3)) {
+				t.Errorf("times between attempts: %v", got)
+			}
+		})
+	}
 }
 
 func TestAbandonedHandshakesEndAtOnce(t *testing.T) {
@@ -78,15 +87,13 @@ func TestAttemptsAtSilentNodesBackOffWithJitter(t *testing.T) {
 }
 
 func TestBackoffOfARenewalStaysWithinATenthOfTheTTL(t *testing.T) {
-	for _, reply := range []fakeReply{{}, noLeader} {
-		simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-			f.on("renew", reply)
-			expectError(t, client.WithLease(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
-			if longest := slices.Max(gaps(f.received("renew"))); longest > 1500*time.Millisecond {
-				t.Errorf("two attempts are %v apart", longest)
-			}
-		})
-	}
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("renew", noLeader)
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
+		if longest := slices.Max(gaps(f.received("renew"))); longest > 1500*time.Millisecond {
+			t.Errorf("two attempts are %v apart", longest)
+		}
+	})
 }
 
 func TestCandidateWaitsThroughLastingErrorsOfTheServers(t *testing.T) {

@@ -52,10 +52,10 @@ func (d *diagnosis) record(attempt *FailedAttempt, now instant) {
 	}
 }
 
-// expiration returns the error of a lease whose time has passed. A running client makes an attempt in each tenth of
-// the TTL, so a gap of a third is a pause.
+// expiration returns the error of a lease whose time has passed. A running client makes an attempt in each fifth of
+// the TTL, so a gap of half of it is a pause.
 func (d *diagnosis) expiration(name string, ttl time.Duration, now instant) *Error {
-	if max(d.longestGap, now-d.activeAt) >= ttl/3 {
+	if max(d.longestGap, now-d.activeAt) >= ttl/2 {
 		return lostError(name, "process_paused")
 	}
 	err := lostError(name, "expired_locally")

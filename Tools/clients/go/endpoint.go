@@ -36,8 +36,8 @@ type endpoint struct {
 	isURL bool
 	// asWritten has the port of an entry HOST:PORT, or is nil. The user may have given the HTTP port by mistake.
 	asWritten *endpoint
-	// Renewals have connections of their own, which other requests cannot take.
-	general, renewals *http.Transport
+	// transport has no limit on connections, so that a renewal never waits for another request.
+	transport *http.Transport
 	// isReported is set from a warning about this endpoint until its next success.
 	isReported atomic.Bool
 }
@@ -77,37 +77,23 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		}
 		return conn, nil
 	}
-	newTransport := func() *http.Transport {
-		return &http.Transport{
+	return &endpoint{
+		url:            u,
+		baseURL:        u.String() + "/leasehold/v1/",
+		credentialFile: config.CredentialFile,
+		isURL:          config.hasURLs,
+		transport: &http.Transport{
 			DialContext:            connect,
 			DialTLSContext:         connect,
 			DisableCompression:     true,
 			MaxIdleConnsPerHost:    maxRequests + maxCleanups + maxPolls + maxFirstPolls,
 			IdleConnTimeout:        idleTimeout,
 			MaxResponseHeaderBytes: maxHeaderBytes,
-		}
-	}
-	return &endpoint{
-		url:            u,
-		baseURL:        u.String() + "/leasehold/v1/",
-		credentialFile: config.CredentialFile,
-		isURL:          config.hasURLs,
-		general:        newTransport(),
-		renewals:       newTransport(),
+		},
 	}
 }
 
-func (e *endpoint) transport(m message) *http.Transport {
-	if m.isRenewal {
-		return e.renewals
-	}
-	return e.general
-}
-
-func (e *endpoint) closeIdleConnections() {
-	e.general.CloseIdleConnections()
-	e.renewals.CloseIdleConnections()
-}
+func (e *endpoint) closeIdleConnections() { e.transport.CloseIdleConnections() }
 
 // isPrivate reports whether nobody else can read what is sent to the endpoint.
 func (e *endpoint) isPrivate() bool {
@@ -120,7 +106,6 @@ type message struct {
 	method, path string
 	header       http.Header
 	body         []byte
-	isRenewal    bool
 }
 
 // open sends a message, and reads the header of the response. The caller closes its body.
@@ -141,7 +126,7 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 		}
 		req.Header.Set("Authorization", "Bearer "+credential)
 	}
-	resp, err := roundTrip(e.transport(m), req)
+	resp, err := roundTrip(e.transport, req)
 	mayBeMistake := e.asWritten != nil && req.Header.Get("Leasehold-Cluster") == ""
 	if mayBeMistake && errors.Is(err, syscall.ECONNREFUSED) && e.asWritten.isHTTPPort(ctx) {
 		return nil, e.asWritten.httpPortError()
@@ -176,7 +161,7 @@ func (e *endpoint) isHTTPPort(ctx context.Context) bool {
 		return false
 	}
 	req.Close = true
-	resp, err := roundTrip(e.general, req)
+	resp, err := roundTrip(e.transport, req)
 	if err != nil {
 		return false
 	}

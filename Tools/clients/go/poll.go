@@ -63,6 +63,7 @@ func (a *acquisition) pollAlone(ctx context.Context, slots semaphore) claimStatu
 	if !a.isGranted {
 		held := renew(a.hold())
 		r.held, r.hold = &held, a.hold()
+		r.patience = patienceFor(a.claimTTL())
 	}
 	err := c.send(ctx, r)
 	switch {

@@ -14,7 +14,7 @@ import (
 const (
 	// The limits of one request. Its body has at most 64 KiB.
 	maxRenewalClaims, maxRenewalBytes = 1000, 60_000
-	// renewalTimeout limits one request with its retries. The next one follows while the claim is valid.
+	// renewalTimeout limits one request, unless its four attempts take longer. The next follows while the claim is valid.
 	renewalTimeout = 10 * time.Second
 	// resumeCheckInterval is the longest sleep while there are claims. Timers do not count a suspension of the
 	// machine, so a loss is signalled at most this long after it resumes.
@@ -184,18 +184,19 @@ func (r *renewer) send(batch []*renewal, claims []json.RawMessage, deadline inst
 	c := r.client
 	ttl := slices.MinFunc(batch, func(a, b *renewal) int { return cmp.Compare(a.ttl, b.ttl) }).ttl
 	req := &request{
-		message:     post("renew-batch", map[string]any{"claims": claims}),
-		timeout:     max(minSilence, min(renewalTimeout, deadline-c.now())),
-		silence:     silenceFor(ttl),
-		ttl:         ttl,
-		onlyCluster: batch[0].cluster,
+		message:      post("renew-batch", map[string]any{"claims": claims}),
+		timeout:      max(minSilence, min(max(renewalTimeout, 4*patienceFor(ttl)), deadline-c.now())),
+		silence:      silenceFor(ttl),
+		patience:     patienceFor(ttl),
+		hasClaimList: true,
+		ttl:          ttl,
+		onlyCluster:  batch[0].cluster,
 		parse: decodeInto(&result, func(result *resultJSON) bool {
 			return slices.EqualFunc(result.Claims, batch, func(status statusJSON, entry *renewal) bool {
 				return status.Code != "" || status.describes(entry.claim)
 			})
 		}),
 	}
-	req.isRenewal = true
 	req.onFailure = func(attempt *FailedAttempt) {
 		for _, entry := range batch {
 			if entry.onFailure != nil {

@@ -22,6 +22,10 @@ type request struct {
 	timeout time.Duration
 	// silence is the time without a response after which the next attempt starts. The default is maxSilence.
 	silence time.Duration
+	// patience is the least time for which a renewal waits for a node, and 0 for other requests (rule 5).
+	patience time.Duration
+	// hasClaimList says that the response has a result for each claim, so that an error concerns only the endpoint.
+	hasClaimList bool
 	// allowsEarlyAttempt marks a request for which a caller waits, and which a node answers at once (rule 5).
 	allowsEarlyAttempt bool
 	// ttl is the shortest TTL of the claims that an attempt renews, or 0. Backoff stays within a tenth of it.
@@ -68,6 +72,7 @@ type request struct {
 func (c *Client) send(ctx context.Context, r *request) error {
 	timeout := cmp.Or(r.timeout, c.config.RequestTimeout)
 	r.silence = max(minSilence, min(cmp.Or(r.silence, maxSilence), timeout/4))
+	r.patience = min(r.patience, max(minSilence, timeout/3))
 	if r.path == "acquire" && !c.survey.hasPassed.Load() {
 		timeLeft, failure := c.awaitSurvey(ctx, r, timeout)
 		if ctx.Err() != nil {
@@ -102,6 +107,16 @@ func (c *Client) send(ctx context.Context, r *request) error {
 		return contextError(ctx)
 	}
 	return failure
+}
+
+// allowedSilence returns how long the next attempt may be silent, after so many others were.
+func (r *request) allowedSilence(silentAttempts int) time.Duration {
+	return max(r.patience, nextSilence(r.silence, r.ttl, silentAttempts))
+}
+
+// timeToFinish returns for how much longer a renewal leaves an attempt open. Other requests have no such time.
+func (r *request) timeToFinish(a *attempt, now instant) time.Duration {
+	return a.sentAt + r.patience*5/2 - now
 }
 
 // finishNumber lets the cluster forget the request, if it has an ID.

@@ -11,11 +11,18 @@ const (
 	minSilence, maxSilence = 50 * time.Millisecond, time.Second
 	// maxSilenceBackoff limits how far that time grows while all nodes are silent.
 	maxSilenceBackoff = 4 * time.Second
+	// maxPatience limits the silence that a renewal accepts. A node that runs answers within this time.
+	maxPatience = 10 * time.Second
 	// The range of pauses between the requests of a waiter, a service member or a watch.
 	minPause, maxPause = 100 * time.Millisecond, 2 * time.Second
 )
 
-// silenceFor leaves time for six attempts to renew a lease.
+// patienceFor leaves time for four attempts to renew a lease. More would add to the load of a cluster that is only slow.
+func patienceFor(ttl time.Duration) time.Duration {
+	return max(minSilence, min(maxPatience, ttl/5))
+}
+
+// silenceFor returns the silence of other requests about a claim, and the longest pause after failed attempts.
 func silenceFor(ttl time.Duration) time.Duration {
 	return max(minSilence, min(maxSilence, ttl/10))
 }
@@ -27,7 +34,7 @@ func backoff(failures int, shortest, longest time.Duration) time.Duration {
 }
 
 // nextSilence returns how long an attempt may be silent after others were. It backs off once each further attempt would
-// close another one, because handshakes may be what slows the nodes. The ttl is that of a renewal, or 0.
+// close another one, because handshakes may be what slows the nodes. The ttl is that of a claim, or 0.
 func nextSilence(shortest, ttl time.Duration, silentAttempts int) time.Duration {
 	longest := min(maxSilenceBackoff, shortest<<min(max(silentAttempts+2-maxAttemptsInFlight, 0), 16))
 	if ttl > 0 {

@@ -184,7 +184,7 @@ func TestWaiterWithALongTTLRetriesAtThePaceOfItsWaitingTTL(t *testing.T) {
 		})
 		c.WithLease(t.Context(), "x", Options{TTL: time.Hour, Wait: 12 * time.Second}, noWork)
 		for _, gap := range gaps(f.received("renew"))[1:] {
-			expect(t, fmt.Sprint("a gap of ", gap), gap <= maxWaitingTTL/10, true)
+			expect(t, fmt.Sprint("a gap of ", gap), gap <= maxWaitingTTL/5, true)
 		}
 	})
 }

@@ -191,13 +191,13 @@ class RetryTests(WorldTest):
         self.assertTrue(1 < third < 2 and all(2 < gap < 4 for gap in later), (third, later))
         self.assertGreater(len(set(later)), 3)
 
-    def test_backoff_of_a_renewal_stays_within_a_tenth_of_the_ttl(self):
-        for node in ("silent", "refusing"):
+    def test_renewal_waits_a_fifth_of_the_ttl_after_silence_and_a_tenth_after_failures(self):
+        for node, longest in (("silent", 3), ("refusing", 1.5)):
             self.setUp()
             self.hold(ttl=15)
             self.world.set_all(getattr(self.world, node))
             self.world.run(15)
-            self.assertLessEqual(max(self.gaps("renew")), 1.5)
+            self.assertLessEqual(max(self.gaps("renew")), longest)
 
     def test_flood_of_requests_takes_turns_and_delays_neither_a_renewal_nor_a_release(self):
         kept, released = self.hold("kept", ttl=3), self.hold("released")

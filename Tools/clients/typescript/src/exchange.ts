@@ -36,6 +36,8 @@ export interface ExchangeOptions<T> {
   readonly deadline: number;
   /** After how long without a response the next attempt starts. */
   readonly silenceMs: number;
+  /** Marks a renewal, which waits for a node for at least this time (rule 5). */
+  readonly patienceMs?: number | undefined;
   /** Marks a request for which a caller waits, and which a node answers at once (rule 5). */
   readonly allowsEarlyAttempt?: boolean | undefined;
   /** The shortest TTL of the claims that an attempt renews. Backoff stays within a tenth of it. */
@@ -85,6 +87,8 @@ export class Exchange<T> {
   /** The endpoints at which the next attempt needs a new connection. */
   readonly #suspects = new Set<number>();
   #flights: Flight[] = [];
+  /** The endpoint that has had the last turn, and its attempt unless it was skipped. */
+  #lastIndex: number | undefined;
   #latest: Flight | undefined;
   #failedAttempts = 0;
   #silentAttempts = 0;
@@ -139,7 +143,8 @@ export class Exchange<T> {
       this.#silentAttempts++;
       this.#record(previous, silenceError(previous.endpoint.address), sentAt - previous.sentAt < REFUSAL_MS);
     }
-    const index = previous ? (previous.index + 1) % endpoints.length : cluster.preferred;
+    const isFirst = this.#lastIndex === undefined;
+    const index = this.#lastIndex === undefined ? cluster.preferred : (this.#lastIndex + 1) % endpoints.length;
     const endpoint = endpoints[index];
     if (!endpoint || sentAt >= this.#options.deadline) {
       this.#fail(this.#explain());
@@ -151,18 +156,25 @@ export class Exchange<T> {
       this.#schedule(this.#options.deadline);
       return;
     }
-    // The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
-    if (this.#flights.length === MAX_ATTEMPTS_IN_FLIGHT) this.#abort(this.#flights.splice(1, 1));
+    this.#lastIndex = index;
+    const replaced = this.#replacedFlight(index);
+    if (replaced && sentAt < this.#openUntil(replaced)) {
+      this.#latest = undefined;
+      this.#tryNextEndpoint();
+      return;
+    }
+    if (replaced && this.#land(replaced)) this.#abort([replaced]);
     if (this.#suspects.delete(index)) endpoint.closeIdleConnections();
     // Backs off once each further attempt would close another one. The nodes may be slow because of handshakes.
     const doublings = this.#silentAttempts + 2 - MAX_ATTEMPTS_IN_FLIGHT;
     const silenceMs = silenceBackoff(doublings, this.#options.silenceMs, this.#options.ttlMs);
+    const { patienceMs = 0, holdMs = 0 } = this.#options;
     try {
-      const flight = { attempt: endpoint.send(this.#options.message(!previous)), endpoint, index, sentAt };
+      const flight = { attempt: endpoint.send(this.#options.message(isFirst)), endpoint, index, sentAt };
       this.#latest = flight;
       this.#flights.push(flight);
-      this.#schedule(sentAt + silenceMs + (previous ? 0 : (this.#options.holdMs ?? 0)));
-      if (!previous && this.#options.allowsEarlyAttempt) this.#scheduleEarlyAttempt(sentAt, silenceMs);
+      this.#schedule(sentAt + Math.max(patienceMs, silenceMs + (isFirst ? holdMs : 0)));
+      if (isFirst && this.#options.allowsEarlyAttempt) this.#scheduleEarlyAttempt(sentAt, silenceMs);
       const handle = (response: Response) => this.#land(flight) && this.#handleResponse(flight, response);
       const handleLater = (response: Response) =>
         clock.at(clock.now() + EARLY_ANSWER_DELAY_MS, () => handle(response), this.#options.isBackground);
@@ -173,6 +185,33 @@ export class Exchange<T> {
       );
     } catch (error) {
       this.#fail(error);
+    }
+  }
+
+  /** Returns the attempt that has to end before another one starts at an endpoint. */
+  #replacedFlight(index: number): Flight | undefined {
+    const isRenewal = this.#options.patienceMs !== undefined;
+    const atSameEndpoint = this.#flights.find((flight) => flight.index === index);
+    // A single endpoint may be a load balancer, which leads to several nodes.
+    if (isRenewal && atSameEndpoint && this.#network.endpoints.length > 1) return atSameEndpoint;
+    if (this.#flights.length < MAX_ATTEMPTS_IN_FLIGHT) return;
+    // Other requests keep their oldest attempt, so that a slow cluster has the whole timeout to answer.
+    return this.#flights[isRenewal ? 0 : 1];
+  }
+
+  /** Returns until when a renewal leaves an attempt open. Other requests have no such time. */
+  #openUntil({ sentAt }: Flight): number {
+    return sentAt + 2.5 * (this.#options.patienceMs ?? 0);
+  }
+
+  /** Closing the connection of such an attempt would cost a slow node another handshake. */
+  #letSentAttemptsFinish(): void {
+    const { clock } = this.#network;
+    for (const flight of [...this.#flights]) {
+      if (!flight.attempt.isSent || clock.now() >= this.#openUntil(flight)) continue;
+      this.#land(flight);
+      const cancelTimer = clock.at(this.#openUntil(flight), () => flight.attempt.abort(), true);
+      flight.attempt.response.then(cancelTimer, cancelTimer);
     }
   }
 
@@ -219,6 +258,7 @@ export class Exchange<T> {
         error = refusal;
       } else {
         const value = this.#options.parse(response);
+        this.#letSentAttemptsFinish();
         this.#finish();
         this.#recordAnswer(flight);
         cluster.preferred = flight.index;
@@ -292,7 +332,7 @@ export class Exchange<T> {
 
   #retry(flight: Flight, error: LeaseholdError): void {
     this.#record(flight, error);
-    const { clock, cluster, endpoints } = this.#network;
+    const { cluster, endpoints } = this.#network;
     cluster.recordFailure(flight.index);
     const isRefusal = classify(error) === "endpoint";
     // An old connection may have presented a certificate that has been replaced since.
@@ -304,7 +344,11 @@ export class Exchange<T> {
       this.#fail(ending);
       return;
     }
-    if (flight !== this.#latest) return;
+    if (flight === this.#latest) this.#tryNextEndpoint();
+  }
+
+  #tryNextEndpoint(): void {
+    const { clock, endpoints } = this.#network;
     const rounds = ++this.#failedAttempts / endpoints.length;
     if (Number.isInteger(rounds)) this.#schedule(clock.now() + backoff(rounds, 50, this.#options.silenceMs));
     else this.#startAttempt();

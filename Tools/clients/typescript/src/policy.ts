@@ -6,6 +6,8 @@ import { LeaseholdError, LeaseLostError } from "./errors.js";
 
 /** How far the time for an attempt grows while all nodes are silent. */
 const MAX_SILENCE_BACKOFF_MS = 4000;
+/** The longest silence that a renewal accepts. A node that runs answers within this time. */
+const MAX_PATIENCE_MS = 10_000;
 /** After an attempt of this length, the failures of work count from the start (rule 28). */
 export const HEALTHY_ATTEMPT_MS = 30_000;
 
@@ -53,6 +55,11 @@ export function endReason(error: unknown): LossReason | undefined {
 /** For how long a node may be silent before the next one is tried (rule 5). */
 export function silenceFor(ttlMs: number): number {
   return Math.max(50, Math.min(1000, ttlMs / 10));
+}
+
+/** That time for a renewal. More attempts would add to the load of a cluster that is only slow. */
+export function patienceFor(ttlMs: number, validForMs = Infinity): number {
+  return Math.max(50, Math.min(MAX_PATIENCE_MS, ttlMs / 5, validForMs / 3));
 }
 
 /** Returns a random pause that doubles with each failure (rule 6). */

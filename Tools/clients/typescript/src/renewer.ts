@@ -2,7 +2,7 @@ import type { Cancel } from "./clock.js";
 import { LeaseholdError } from "./errors.js";
 import type { Failure } from "./failures.js";
 import { Heap } from "./heap.js";
-import { backoff, codeOf, endReason, silenceFor } from "./policy.js";
+import { backoff, codeOf, endReason, patienceFor, silenceFor } from "./policy.js";
 import type { Requests } from "./requests.js";
 import type { Session } from "./session.js";
 import { doNothing } from "./signals.js";
@@ -12,7 +12,7 @@ import { asArray, asObject, type ClaimStatus, parseBody, parseError, parseStatus
 const MAX_CLAIMS = 1000;
 /** Leaves room for the rest of the body within 60,000 bytes. */
 const MAX_CLAIM_BYTES = 59_900;
-/** The longest time for one renewal with its retries. The next one follows. */
+/** The longest time for one renewal, unless its four attempts take longer. The next one follows. */
 export const RENEWAL_TIMEOUT_MS = 10_000;
 
 function reference({ name, claim }: Claim) {
@@ -47,6 +47,7 @@ export function renewal(claims: readonly Claim[], wait?: string) {
     isBackground: true,
     cluster: claims[0]?.cluster,
     silenceMs: silenceFor(ttlMs),
+    patienceMs: patienceFor(ttlMs),
     ttlMs,
     parse(response: Response): (ClaimStatus | LeaseholdError)[] {
       const elements = asArray(parseBody(response).claims);
@@ -132,8 +133,11 @@ export class Renewer {
       if (!batch.some((tenure) => tenure.isHeld())) throw new LeaseholdError("stopped", "the leases have ended");
     };
     try {
-      const deadline = clock.now() + RENEWAL_TIMEOUT_MS;
-      const { value: results, sentAt } = await this.#requests.send({ ...request, deadline, beforeAttempt, onFailure });
+      const validUntil = Math.max(...batch.map((tenure) => tenure.validUntil));
+      const patienceMs = patienceFor(request.ttlMs, validUntil - clock.now());
+      const deadline = clock.now() + Math.max(RENEWAL_TIMEOUT_MS, 4 * patienceMs);
+      const options = { patienceMs, deadline, beforeAttempt, onFailure };
+      const { value: results, sentAt } = await this.#requests.send({ ...request, ...options });
       const now = clock.now();
       batch.forEach((tenure, index) => {
         const result = results[index];

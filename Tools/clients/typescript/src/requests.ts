@@ -166,10 +166,10 @@ export class Requests implements Network {
       const retry = isFirst ? undefined : request.retry;
       return { method: request.method, path: retry?.path ?? request.path, body: retry?.body ?? request.body, headers };
     };
-    const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure, allowsEarlyAttempt } = request;
+    const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure, allowsEarlyAttempt, patienceMs } = request;
     const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
     const options = { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, isProbe, onFailure };
-    return new Exchange(this, { ...options, allowsEarlyAttempt, isChange: request.change !== undefined });
+    return new Exchange(this, { ...options, allowsEarlyAttempt, patienceMs, isChange: request.change !== undefined });
   }
 
   /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */

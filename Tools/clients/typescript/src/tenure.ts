@@ -71,10 +71,10 @@ export class Tenure {
     this.#failures.record(failure);
   }
 
-  /** A running client makes an attempt in each tenth of the TTL, so a gap of a third is a pause. */
+  /** A running client makes an attempt in each fifth of the TTL, so a gap of half of it is a pause. */
   #expire(): void {
     this.recordFailure();
-    if (this.#longestGapMs >= this.claim.ttlMs / 3) this.lose("process_paused");
+    if (this.#longestGapMs >= this.claim.ttlMs / 2) this.lose("process_paused");
     else this.lose("expired_locally", this.#failures?.explainLoss());
   }
 

@@ -73,10 +73,13 @@ test("attempts at silent nodes back off with jitter", async () => {
   assert.ok(Math.min(...later) >= 2000 && Math.max(...later) <= 4000 && new Set(later).size > 1, String(later));
 });
 
-test("the backoff of a renewal stays within a tenth of the TTL", async () => {
-  for (const answer of [SILENT, REFUSED]) {
+test("a renewal waits a fifth of the TTL after silence, and a tenth after failures", async () => {
+  for (const [answer, longest] of [
+    [SILENT, 3000],
+    [REFUSED, 1500],
+  ]) {
     const gaps = await gapsBetweenAttempts(renewal([{ name: "a", claim: "c1", ttlMs: 15_000 }]), answer);
-    assert.ok(Math.max(...gaps) <= 1500, String(gaps));
+    assert.ok(Math.max(...gaps) <= longest, String(gaps));
   }
 });
 

@@ -11,7 +11,7 @@ from typing import Any, Callable, NamedTuple
 from .causes import FailureLog
 from .errors import LeaseholdError, error_from_json
 from .messages import decode_bytes
-from .requests import MAX_SILENCE, Request
+from .requests import MAX_PATIENCE, MAX_SILENCE, Request
 from .tenure import Tenure
 
 #: The longest time in seconds for which a node holds the renewal of a waiter. A silent node is noticed only afterwards.
@@ -164,8 +164,13 @@ class Claim:
 
     @property
     def silence(self) -> float:
-        """After how many seconds without a response the next node is tried. Leaves time for six attempts to renew."""
+        """After how many seconds without a response the next node is tried."""
         return min(MAX_SILENCE, self.renewal_ttl / 10)
+
+    @property
+    def patience(self) -> float:
+        """That time for a renewal. More attempts would add to the load of a cluster that is only slow."""
+        return min(MAX_PATIENCE, self.renewal_ttl / 5)
 
     @property
     def hold(self) -> float:

@@ -304,6 +304,7 @@ class ClaimTable:
                 lambda response: parse_status(response.json(), name, claim_id),
                 cluster=claim.cluster,
                 silence=claim.silence,
+                patience=claim.patience,
                 hold=claim.hold,
                 ttl=claim.renewal_ttl,
                 retry_body=body(0.001),

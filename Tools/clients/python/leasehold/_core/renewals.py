@@ -8,9 +8,9 @@ from typing import Callable, Optional
 from .claim import Claim, Status, parse_status
 from .errors import LeaseholdError
 from .messages import Response, encode_json
-from .requests import Request, RequestTable, Result
+from .requests import MIN_SILENCE, Request, RequestTable, Result
 
-#: The longest time in seconds for one renewal with its retries. The next one follows.
+#: The longest time in seconds for one renewal, unless its four attempts take longer. The next one follows.
 RENEWAL_TIMEOUT = 10.0
 #: The limits of one renewal. The body of a request has at most 64 KiB.
 _MAX_CLAIMS = 1000
@@ -63,16 +63,18 @@ def _send(requests: RequestTable, batch: dict[Claim, bytes], on_result: Handler,
                 claim.tenure.record_failure({node: error}, now)
 
     valid_until = max(claim.tenure.valid_until if claim.tenure else math.inf for claim in batch)
+    patience = max(MIN_SILENCE, min((valid_until - now) / 3, *(claim.patience for claim in batch)))
     requests.submit(
         Request(
             "POST",
             "renew-batch",
             b'{"claims":[%b]}' % b",".join(batch.values()),
-            min(now + RENEWAL_TIMEOUT, valid_until),
+            min(now + max(RENEWAL_TIMEOUT, 4 * patience), valid_until),
             handle_result,
             parse,
             cluster=sent[0][0].cluster,
             silence=min(claim.silence for claim in batch),
+            patience=patience,
             ttl=min(claim.renewal_ttl for claim in batch),
             lane=None,
             on_failure=handle_failure,

@@ -26,6 +26,8 @@ LANE_WIDTH = 64
 MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
 #: The most seconds to which that time grows while all nodes are silent.
 MAX_SILENCE_BACKOFF = 4.0
+#: The most seconds of silence that a renewal accepts. A node that runs answers within this time.
+MAX_PATIENCE = 10.0
 #: The codes of a node that knows why it cannot serve. It can take half a second to send them.
 _OUTAGES = ("not_ready", "no_quorum")
 #: The least seconds between two logged `Leasehold-Warning` fields, and the most characters of one.
@@ -98,6 +100,8 @@ class Request:
     cluster: str | None = None
     #: After how many seconds without a response the next attempt starts.
     silence: float = MAX_SILENCE
+    #: The least seconds for which a renewal waits for a node. 0 for other requests (rule 5).
+    patience: float = 0.0
     #: Whether a caller waits for the request, and a node answers it at once (rule 5).
     allows_early_attempt: bool = False
     #: The shortest TTL of the claims that an attempt renews. Backoff stays within a tenth of it.
@@ -140,6 +144,10 @@ class Request:
         """Calls `on_result` and drops it. It often refers to the request, and such a cycle is costly to collect."""
         on_result, self.on_result = self.on_result, lambda *_: None
         on_result(result, now)
+
+    def open_until(self, attempt: Attempt) -> float:
+        """Returns until when a renewal leaves an attempt open. Other requests have no such time."""
+        return attempt.started_at + 2.5 * self.patience
 
     @property
     def id(self) -> str:
@@ -189,6 +197,8 @@ class RequestTable:
         self._requests: dict[Request, None] = {}
         self._request_by_attempt: dict[Attempt, Request] = {}
         self._timers: Timers[Request] = Timers()
+        #: The attempts that stay open although another node has answered their renewal.
+        self._finishing: Timers[Attempt] = Timers()
         self._lanes: dict[str, _Lane] = collections.defaultdict(_Lane)
         self._early = EarlyAttempts()
         self._search: Request | None = None
@@ -202,7 +212,7 @@ class RequestTable:
     @property
     def next_timer(self) -> float:
         """When `handle_timers` is due."""
-        return min(self._timers.earliest, self.survey.ends_at)
+        return min(self._timers.earliest, self._finishing.earliest, self.survey.ends_at)
 
     def submit(self, request: Request) -> Request:
         """Adds a request. The next `handle_timers` starts its first attempt, unless its lane is full."""
@@ -259,6 +269,8 @@ class RequestTable:
         """Starts the attempts that are due, and ends the requests whose time has passed."""
         if now >= self.survey.ends_at:
             self.survey.finish(now)
+        for attempt in self._finishing.take_due(now):
+            self._close(attempt)
         # The end of one request can start the next in its lane.
         while due := self._timers.take_due(now):
             for request in due:
@@ -310,9 +322,10 @@ class RequestTable:
             self._record_failure(request, silent, error, now)
             request.silent_attempts += 1
             request.suspect_endpoints.add(silent)
-        if len(request.attempts) == MAX_ATTEMPTS_IN_FLIGHT:
-            # The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
-            self._abort(request, request.attempts[1])
+        if replaced := self._replaced_attempt(request):
+            if now < request.open_until(replaced):
+                return self._skip_endpoint(request, now)
+            self._abort(request, replaced)
         if request.is_probing and self.cluster.has_fresh_log_time(now) and not self._needs_survey(request):
             self._assign_number(request)
         is_first = request.last_endpoint is None
@@ -338,9 +351,26 @@ class RequestTable:
         silence, request.early_until = self._next_silence(request), -math.inf
         if is_first and self._allows_early_attempt(request):
             silence, request.early_until = self._early.first_silence(silence), now + silence
-        self._schedule(request, now + silence + (request.hold if is_first else 0.0))
+        self._schedule(request, now + max(request.patience, silence + (request.hold if is_first else 0.0)))
         self._request_by_attempt[attempt] = request
         self._effects.append(attempt)
+
+    def _replaced_attempt(self, request: Request) -> Attempt | None:
+        """Returns the attempt that has to end before the next one starts."""
+        # A single endpoint may be a load balancer, which leads to several nodes.
+        if request.patience and len(self.endpoints) > 1:
+            for attempt in request.attempts:
+                if attempt.endpoint == self._next_endpoint(request):
+                    return attempt
+        if len(request.attempts) < MAX_ATTEMPTS_IN_FLIGHT:
+            return None
+        # Other requests keep their oldest attempt, so that a slow cluster has the whole timeout to answer.
+        return request.attempts[0 if request.patience else 1]
+
+    def _skip_endpoint(self, request: Request, now: float) -> None:
+        request.last_endpoint = self._next_endpoint(request)
+        request.newest_attempt = None
+        self._schedule(request, now + self._next_pause(request))
 
     def _allows_early_attempt(self, request: Request) -> bool:
         return request.allows_early_attempt and len(self.endpoints) > 1 and not self._needs_survey(request)
@@ -397,6 +427,9 @@ class RequestTable:
 
     def _abort(self, request: Request, attempt: Attempt) -> None:
         self._end_attempt(request, attempt, is_resolved=not attempt.is_sent)
+        self._close(attempt)
+
+    def _close(self, attempt: Attempt) -> None:
         attempt.is_aborted = True
         self._effects.append(Abort(attempt))
 
@@ -413,7 +446,7 @@ class RequestTable:
         """Handles an attempt that has ended without a response."""
         request = self._request_by_attempt.get(attempt)
         if request is None:
-            return
+            return self._finishing.discard(attempt)
         self._end_attempt(request, attempt, is_resolved=not attempt.is_sent)
         self._retry(request, attempt, error, now)
 
@@ -421,7 +454,7 @@ class RequestTable:
         """Handles the response to an attempt."""
         request = self._request_by_attempt.get(attempt)
         if request is None:
-            return
+            return self._finishing.discard(attempt)
         if request.is_newest_attempt_early and attempt is request.newest_attempt:
             request.is_newest_attempt_early, request.early_response = False, response
             return self._schedule(request, now + EARLY_ANSWER_DELAY)
@@ -539,12 +572,15 @@ class RequestTable:
             if not is_transient(error):
                 context = f"{self.endpoints[attempt.endpoint]} cannot be used"
                 self._endpoint_logs[attempt.endpoint].warn(self._effects, context, error, now)
+        pause = self._next_pause(request)
+        if attempt.endpoint == request.last_endpoint:
+            self._schedule(request, min(request.next_attempt_at, now + pause))
+
+    def _next_pause(self, request: Request) -> float:
         request.failures += 1
         # The first round tries all endpoints at once. Later rounds give a new leader time.
         rounds = request.failures // len(self.endpoints)
-        pause = self.random.uniform(0.5, 1.0) * min(request.silence, 0.05 * rounds)
-        if attempt.endpoint == request.last_endpoint:
-            self._schedule(request, min(request.next_attempt_at, now + pause))
+        return self.random.uniform(0.5, 1.0) * min(request.silence, 0.05 * rounds)
 
     def _give_up(self, request: Request, error: LeaseholdError, now: float) -> None:
         self.withdraw(request)
@@ -556,6 +592,11 @@ class RequestTable:
         request.report(Result(None, error, now), now)
 
     def _complete(self, request: Request, result: Result, now: float) -> None:
+        for attempt in list(request.attempts):
+            if attempt.is_sent and now < request.open_until(attempt):
+                # Closing the connection would cost a slow node another handshake.
+                self._end_attempt(request, attempt, is_resolved=True)
+                self._finishing.set(attempt, request.open_until(attempt))
         self.withdraw(request)
         self.release_number(request)
         request.report(result, now)

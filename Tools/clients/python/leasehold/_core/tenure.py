@@ -55,8 +55,8 @@ class Tenure:
         self._errors = {**self._errors, **errors}
 
     def _expiration(self, now: float) -> Ending:
-        # A running client makes an attempt in each tenth of the TTL.
-        if max(now - self._active_at, self._longest_gap) >= self._ttl / 3:
+        # A running client makes an attempt in each fifth of the TTL.
+        if max(now - self._active_at, self._longest_gap) >= self._ttl / 2:
             return Ending("process_paused", True)
         return Ending("expired_locally", True, explain_loss(self._errors))
 

@@ -56,10 +56,10 @@ final class FailoverTests: XCTestCase {
     func testReadyConnectionsTakeTurnsWithTheListener() {
         let ids = (0..<5).map { ConnectionID(slot: $0, generation: 1) }
         var ready = ReadyConnections()
-        ready.append(.received(ids[0], [1]))
-        for id in ids[1...3] { ready.append(.accepted(id, .client, as: .anonymous)) }
-        ready.append(.received(ids[4], [1]))
-        ready.append(.closed(ids[0]))
+        ready.append(.received(ids[0], [1])) { _ in true }
+        for id in ids[1...3] { ready.append(.accepted(id, .client, as: .anonymous)) { _ in true } }
+        ready.append(.received(ids[4], [1])) { _ in true }
+        ready.append(.closed(ids[0])) { _ in true }
         XCTAssertEqual(ready.poll(maxEvents: 2, maxAccepts: 2).map(\.count), [2, 1, 1])
         XCTAssertEqual(ready.backlogCount, 1)
         guard case .received(ids[4], _)? = ready.poll(maxEvents: 1, maxAccepts: 2).first?.first else {

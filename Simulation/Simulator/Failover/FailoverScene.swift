@@ -68,6 +68,6 @@ final class FailoverScene {
 }
 
 extension World {
-    /// Whether the time has passed in which the clients of a ``FailoverPlan`` connect without cost.
+    /// Whether the time has passed in which the clients of a ``FailoverPlan`` start without cost.
     var hasFleetSettled: Bool { now / 1_000_000 >= plan.failover?.settledAt ?? 0 }
 }

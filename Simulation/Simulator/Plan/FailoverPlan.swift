@@ -17,7 +17,7 @@ package struct FailoverPlan: Codable, Hashable, Sendable {
 
     /// The clients start evenly over this time: two renewal intervals, so that their renewals are spread evenly too.
     var startDuration: Int { ttl * 2 / 3 }
-    /// By this time, all clients have their leases and connections. Until then, connecting costs nothing: real clients
+    /// By this time, all clients have their leases and connections. Until then, work costs no time: real clients
     /// start over minutes or days.
     var settledAt: Int { startDuration + 35_000 }
 
@@ -73,7 +73,7 @@ extension Plan {
         processor.clientWeight = processor.capacityOfThreeNodes(ttl: fleet.ttl) / 2 / clients
         self.init(seed: seed, nodes: 3, failoverClients: clients, processor)
         let all = Fault.Target.processIndices([0, 1, 2])
-        faultDuration = fleet.settledAt + random.integer(in: 0...5_000)
+        faultDuration = fleet.settledAt + fleet.ttl + random.integer(in: 0...5_000)
         switch random.integer(in: 0...2) {
         case 0: appendFault(.crash, of: .leader, lasting: 2_000, calm: 10_000)
         case 1: appendFault(.pause, of: all, lasting: FailoverPlan.toleratedPause, calm: 10_000)

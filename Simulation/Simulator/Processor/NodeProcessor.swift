@@ -36,7 +36,7 @@ final class NodeProcessor {
 
     /// Replaces the input that has arrived with the input that the replica gets in this turn.
     func poll(_ inputs: inout [ProcessInput], _ world: World) {
-        for input in inputs { ready.append(input) }
+        for input in inputs { ready.append(input, isClient: clients.contains) }
         inputs.removeAll(keepingCapacity: true)
         handshakes?.handleFinishedSteps(into: &inputs, world)
         let polled = ready.poll(
@@ -56,7 +56,7 @@ final class NodeProcessor {
         switch input {
         case .accepted(let connection, let kind, _):
             if kind == .client { clients[connection] = () }
-            if world.hasFleetSettled { charge(ProcessorCosts.accept, for: connection, world) }
+            charge(ProcessorCosts.accept, for: connection, world)
         case .received(let connection, let bytes):
             if !exchange(&hasRead, with: true) { charge(ProcessorCosts.read + encryptionCost, for: connection, world) }
             chargeFrames(in: bytes, from: connection, world)
@@ -102,6 +102,7 @@ final class NodeProcessor {
     }
 
     private func charge(_ cost: UInt64, _ world: World) {
+        guard world.hasFleetSettled else { return }
         usedTime = usedTime + Nanoseconds(Int64(cost))
         node.busyUntil = max(node.busyUntil, world.now) + duration(of: cost, isShared: handshakes?.isRunning == true)
     }

@@ -484,23 +484,6 @@ final class LeaseTests: XCTestCase {
         XCTAssertTrue(harness.core.isHeld(second, at: harness.now))
     }
 
-    func testClusterMaySlowRenewalsDownToHalfTheTTL() throws {
-        for (asked, least, most) in [(6_000, 6_000, 6_000), (12_000, 7_500, 7_500), (1_000, 4_500, 5_500)] {
-            var (harness, _, _) = try holding()
-            harness.run(.milliseconds(5_500))
-            let first = try XCTUnwrap(harness.requests.last)
-            harness.requests.removeAll()
-            harness.answer(
-                first, .renewed, statuses: [.holding(token: FencingToken(10), validFor: .seconds(15))],
-                renewEvery: .milliseconds(Int64(asked)))
-            harness.run(.seconds(9))
-            let second = try XCTUnwrap(harness.requests.first)
-            let interval = second.sentAt - first.sentAt
-            XCTAssertGreaterThanOrEqual(interval, .milliseconds(Int64(least)))
-            XCTAssertLessThanOrEqual(interval, .milliseconds(Int64(most)))
-        }
-    }
-
     func testRefusedRenewalIsRetriedBeforeTheLeaseExpires() throws {
         var (harness, lease, _) = try holding()
         let granted = harness.now

@@ -145,7 +145,7 @@ final class HostileServerTests: XCTestCase {
         default:
             let kinds = ResponseKind.allCases
             let header = ResponseHeader(
-                correlation: correlation, logTime: LogTime(random.next()), minRenewalInterval: .milliseconds(5),
+                correlation: correlation, logTime: LogTime(random.next()),
                 kind: kinds[random.integer(in: 0...kinds.count - 1)])
             let start = header.begin(in: &bytes)
             switch header.kind {

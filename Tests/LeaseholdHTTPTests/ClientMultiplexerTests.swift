@@ -131,7 +131,7 @@ final class ClientMultiplexerTests: XCTestCase {
             let request = try ClientRequestView(decoding: frame.body.span.bytes)
             guard request.operation == .watch else { continue }
             let header = ResponseHeader(
-                correlation: request.correlation, logTime: .zero, minRenewalInterval: .zero, kind: .watchStarted)
+                correlation: request.correlation, logTime: .zero, kind: .watchStarted)
             scene.send(on: frame.channel) {
                 WatchStartedResponse(topic: 4, position: .end(of: LogIndex(10))).encodeFrame(header, into: &$0)
             }

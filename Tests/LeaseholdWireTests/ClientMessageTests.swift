@@ -8,7 +8,6 @@ import XCTest
 final class ClientMessageTests: XCTestCase {
     static let header = ResponseHeader(
         correlation: CorrelationID(0x0102_0304_0506_0708), logTime: LogTime(99),
-        minRenewalInterval: .milliseconds(1_500),
         kind: .outcome)
 
     static let status = NodeStatus(

@@ -215,7 +215,7 @@ extension PlantedBug {
         case .validityFromForwarding:
             Trial(
                 [11, 12, 14, 18], "swarm", seeds: 500,
-                "a lease is valid from the time a follower forwards the request, not from the client's request")
+                "a lease is valid from the time a follower passes the answer on, not from the client's request")
         case .identityBelieved:
             Trial([29], "swarm", seeds: 100, "a node accepts commands in the name of any identity")
         case .channelAssertsIdentity:

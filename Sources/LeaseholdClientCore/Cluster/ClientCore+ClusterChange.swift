@@ -75,7 +75,6 @@ extension ClientCore {
         cluster.change(to: other)
         connections.reset(forClusterOf: current)
         failures.removeAll()
-        leases.requestedRenewalInterval = .zero
         for index in requests.indices where requests.isActive(index) { resolveAfterClusterChange(index) }
         watches.restartAll()
     }

@@ -15,8 +15,6 @@ struct LeaseTable: Sendable {
     private(set) var nextDeadline = MonotonicTime.never
     /// Held leases, and acquires in flight that ask for one.
     private(set) var reservedCount = 0
-    /// The interval between renewals that the cluster asks for.
-    var requestedRenewalInterval = Nanoseconds.zero
     /// Claims that were reported as granted since the last turn. Never iterated.
     var grantNotices: [ClaimID: GrantNotice] = [:]
     /// Reused by each renewal.
@@ -126,11 +124,10 @@ struct LeaseTable: Sendable {
 
     // MARK: Renewals
 
-    /// A third of the TTL ± 10 %, or what the cluster asks for if that leaves time for another attempt.
+    /// A third of the TTL ± 10 %.
     private func renewalInterval(_ ttl: Nanoseconds, _ random: inout RandomSource) -> Nanoseconds {
         let third = ttl / 3
-        let interval = random.duration(in: (third - third / 10)...(third + third / 10))
-        return Swift.max(interval, Swift.min(requestedRenewalInterval, ttl / 2))
+        return random.duration(in: (third - third / 10)...(third + third / 10))
     }
 
     mutating func beginRenewal(_ index: Int) { (leases[index].isRenewing, leases[index].isUrgent) = (true, false) }

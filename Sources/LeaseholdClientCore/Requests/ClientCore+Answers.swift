@@ -12,7 +12,6 @@ extension ClientCore {
         let header = answer.header
         connections.recordAnswer(from: endpoint)
         cluster.recordLogTime(header.logTime)
-        leases.requestedRenewalInterval = header.minRenewalInterval
         let correlation = header.correlation.rawValue
         let index = Int(correlation & 0xFFFF)
         if index == ClientContext.CorrelationSlot.watch {
@@ -29,9 +28,7 @@ extension ClientCore {
         }
         var attempt = requests[index].attempts[position]
         #if PLANTED_BUGS
-        if planted(.validityFromForwarding), attempt.isForwarded {
-            attempt.sentAt = context.now - header.minRenewalInterval
-        }
+        if planted(.validityFromForwarding), attempt.isForwarded { attempt.sentAt = context.now }
         #endif
         // Only the newest attempt decides whether the request is sent again.
         let isNewest =

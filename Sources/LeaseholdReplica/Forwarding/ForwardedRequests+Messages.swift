@@ -15,8 +15,7 @@ extension ForwardedRequests {
         let timeout = min(max(request.timeout, .seconds(1)), ReplicaLimits.forwardingTimeout)
         let correlation = add(
             Request(
-                requester: requester, route: route, sentAt: now,
-                expiresAt: now + timeout, ticket: ticket,
+                requester: requester, route: route, expiresAt: now + timeout, ticket: ticket,
                 outlivesLeadership: operation == .transfer))
         output.hit(.requestForwarded)
         output.counters.requestsForwarded &+= 1
@@ -32,7 +31,7 @@ extension ForwardedRequests {
     /// Passes the leader's response to the client, unchanged but for the client's own correlation number.
     mutating func handleResponse(
         _ response: ClientResponseView, on connection: ConnectionID, _ sessions: borrowing SessionTable,
-        _ admission: inout Admission, now: MonotonicTime, _ output: inout TurnOutput
+        _ admission: inout Admission, _ output: inout TurnOutput
     ) {
         guard let request = remove(response.header.correlation, answeredOn: connection) else {
             return output.hit(.lateForwardedResponseDropped)
@@ -41,9 +40,6 @@ extension ForwardedRequests {
         guard sessions[request.requester.connection] != nil else { return }
         var header = response.header
         header.correlation = request.requester.correlation
-        #if PLANTED_BUGS
-        if planted(.validityFromForwarding) { header.minRenewalInterval = now - request.sentAt }
-        #endif
         let start = output.bytes.count
         guard header.encodeFrame(body: response.body, into: &output.bytes) else { return }
         output.send(from: start, to: request.requester.connection)

@@ -16,7 +16,6 @@ struct ForwardedRequests: Sendable {
         var requester: Requester
         /// Where the request was sent.
         var route: Route
-        var sentAt: MonotonicTime
         /// When the client stops waiting.
         var expiresAt: MonotonicTime
         /// The estimated size of the request and its response.

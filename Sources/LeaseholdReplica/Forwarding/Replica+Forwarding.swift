@@ -87,7 +87,7 @@ extension Replica {
         let response = try ClientResponseView(decoding: body)
         peers.recordReceipt(on: session.connection, now: now.monotonic)
         if try handleReadIndex(response.header, response.body, on: session.connection, now: now) { return }
-        forwarded.handleResponse(response, on: session.connection, sessions, &admission, now: now.monotonic, &output)
+        forwarded.handleResponse(response, on: session.connection, sessions, &admission, &output)
     }
 
     /// Ends the forwarded requests that have lost their leader or have expired.

@@ -60,24 +60,19 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
 
 /// The header of every response.
 ///
-///     | correlation u64 | log time u64 | renewal interval ms u32 | kind u8 | body …
+///     | correlation u64 | log time u64 | kind u8 | body …
 package struct ResponseHeader: Hashable, Sendable {
-    package static let byteCount = 21
+    package static let byteCount = 17
 
     /// The correlation ID of the request.
     package var correlation: CorrelationID
     /// The log time of the last entry that the node has applied.
     package var logTime: LogTime
-    /// The node asks for renewals no more often than this. Zero if there is no limit. Whole milliseconds.
-    package var minRenewalInterval: Nanoseconds
     package var kind: ResponseKind
 
-    @inlinable package init(
-        correlation: CorrelationID, logTime: LogTime, minRenewalInterval: Nanoseconds = .zero, kind: ResponseKind
-    ) {
+    @inlinable package init(correlation: CorrelationID, logTime: LogTime, kind: ResponseKind) {
         self.correlation = correlation
         self.logTime = logTime
-        self.minRenewalInterval = minRenewalInterval
         self.kind = kind
     }
 
@@ -86,7 +81,6 @@ package struct ResponseHeader: Hashable, Sendable {
     package func begin(in bytes: inout [UInt8]) -> Int {
         let start = FrameWriter.begin(.response, in: &bytes)
         bytes.append(uint64: correlation.rawValue, logTime.rawValue)
-        bytes.append(milliseconds: minRenewalInterval)
         bytes.append(kind.rawValue)
         return start
     }
@@ -114,10 +108,9 @@ package struct ClientResponseView: ~Escapable {
         var reader = ByteReader(frameBody)
         let correlation = CorrelationID(try reader.uint64())
         let logTime = LogTime(try reader.uint64())
-        let renewEvery = try reader.milliseconds()
         guard let kind = ResponseKind(rawValue: try reader.byte()) else { throw .unsupported }
         body = try reader.slice(reader.remaining)
-        header = ResponseHeader(correlation: correlation, logTime: logTime, minRenewalInterval: renewEvery, kind: kind)
+        header = ResponseHeader(correlation: correlation, logTime: logTime, kind: kind)
     }
 }
 

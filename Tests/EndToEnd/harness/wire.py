@@ -419,7 +419,6 @@ def read_answer(body):
     """Decodes an answer as a dictionary. `kind` determines the other keys."""
     reader = Reader(body)
     answer = {"correlation": reader.number(8), "log_time": reader.number(8)}
-    reader.slice(4)
     kind = reader.number(1)
     answer["kind"] = {
         OUTCOME: "outcome",

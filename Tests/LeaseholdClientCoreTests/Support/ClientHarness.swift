@@ -216,18 +216,18 @@ struct ClientHarness {
         return pings
     }
 
-    func makeHeader(_ request: SentRequest, _ kind: ResponseKind, renewEvery: Nanoseconds = .zero) -> ResponseHeader {
+    func makeHeader(_ request: SentRequest, _ kind: ResponseKind) -> ResponseHeader {
         ResponseHeader(
-            correlation: request.correlation, logTime: LogTime(9_000), minRenewalInterval: renewEvery, kind: kind)
+            correlation: request.correlation, logTime: LogTime(9_000), kind: kind)
     }
 
     mutating func answer(
-        _ request: SentRequest, _ outcome: Outcome, statuses: [ClaimStatus] = [], renewEvery: Nanoseconds = .zero
+        _ request: SentRequest, _ outcome: Outcome, statuses: [ClaimStatus] = []
     ) {
         var body: [UInt8] = []
         outcome.encode(statuses: statuses.span, into: &body)
         var bytes: [UInt8] = []
-        makeHeader(request, .outcome, renewEvery: renewEvery).encodeFrame(body: body.span.bytes, into: &bytes)
+        makeHeader(request, .outcome).encodeFrame(body: body.span.bytes, into: &bytes)
         receive(request.connection, bytes)
     }
 

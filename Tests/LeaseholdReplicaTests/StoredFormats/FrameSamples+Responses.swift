@@ -16,7 +16,7 @@ extension FrameSamples {
         _ decode: @escaping (RawSpan) throws -> Value
     ) {
         let header = ResponseHeader(
-            correlation: correlation, logTime: LogTime(1), minRenewalInterval: .seconds(2), kind: kind)
+            correlation: correlation, logTime: LogTime(1), kind: kind)
         for value in values {
             add("response-\(kind.rawValue)\(suffix)") {
                 encode(value, header, &$0)

@@ -62,6 +62,15 @@ package struct CommandTraits: Sendable {
         case withReserve
     }
 
+    /// What a command means for the lasting load of a cluster.
+    package enum ClaimEffect: Sendable {
+        /// The command asks for a claim, which then needs renewals.
+        case creates
+        case renews
+        case other
+    }
+
+    package private(set) var claimEffect = ClaimEffect.other
     package let priority: Priority
     package let right: RequiredRight
     package let deduplication: Deduplication
@@ -86,6 +95,8 @@ package struct CommandTraits: Sendable {
         case .changeRights: self.init(.urgent, .administratorCertificate, .withReserve)
         case .changeCredentials: self.init(.urgent, .administer, .withReserve)
         }
+        if kind == .acquire || action == .acquire { claimEffect = .creates }
+        if kind == .renew || action == .renew { claimEffect = .renews }
     }
 
     private init(_ priority: Priority, _ right: RequiredRight, _ deduplication: Deduplication, level: UInt64 = 1) {

@@ -11,7 +11,7 @@ package struct ClientConfiguration: Sendable {
     package var clusterID: ClusterID = .uninitialized
     /// How long a request may take if it has no timeout of its own.
     package var requestTimeout: Nanoseconds = .seconds(10)
-    /// How long one attempt of a request may take. For renewals, at most a quarter of the TTL applies.
+    /// How long one attempt of a request may take. Most renewals of managed leases may take a fifth of their TTL.
     package var attemptTimeout: Nanoseconds = .seconds(1)
     /// How long a dial and its handshake may take. It doubles after each timeout, up to four times this value.
     package var dialTimeout: Nanoseconds = .seconds(1)
@@ -82,6 +82,10 @@ enum ClientTiming {
     static let watchTimeout: Nanoseconds = .seconds(3)
     /// If a turn comes this much later than its deadline, the process was paused.
     static let pauseThreshold: Nanoseconds = .milliseconds(100)
+
+    /// How long a renewal waits for a silent node before it tries another one. That leaves time for four attempts. More
+    /// would add to the load of a cluster that is only slow.
+    static func renewalPatience(ttl: Nanoseconds) -> Nanoseconds { Swift.min(ttl / 5, .seconds(10)) }
 }
 
 /// The fixed limits of a client.

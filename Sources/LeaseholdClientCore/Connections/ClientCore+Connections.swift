@@ -137,10 +137,12 @@ extension ClientCore {
 
     /// Closes connections that have timed out, and opens those that the client needs.
     mutating func maintainConnections() {
+        let isOnlyRenewing = leases.count > 0 && requests.callerRequestCount == 0 && !watches.needsLeader
+        connections.patience = isOnlyRenewing ? leases.patience : .zero
         guard hasWork else { return }
         for index in connections.endpoints.indices {
             let endpoint = connections.endpoints[index]
-            guard let timeout = endpoint.timeout, context.now >= timeout else { continue }
+            guard let timeout = connections.timeout(of: endpoint), context.now >= timeout else { continue }
             context.marks.hit(endpoint.ping == nil ? .dialTimedOut : .pingTimedOut)
             if endpoint.ping == nil {
                 connections.dialTiming.recordTimeout(
@@ -150,7 +152,7 @@ extension ClientCore {
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout, .silence())
         }
-        for index in requests.indices where requests[index].phase == .ready && requests[index].pinnedEndpoint >= 0 {
+        for index in requests.readyIndices(where: { $0.pinnedEndpoint >= 0 }) {
             connections.dial(requests[index].pinnedEndpoint, &context)
         }
         if watches.needsLeader && connections.leader == nil || cluster.isSearchingForReplacement(now: context.now) {
@@ -183,7 +185,7 @@ extension ClientCore {
         if endpoint.isIdle {
             guard context.now >= endpoint.nextDialAt else { return searchForLeader() }
             connections.dial(leader, &context)
-        } else if let since = endpoint.connectingSince, context.now - since >= connections.dialTiming.hedgeDelay {
+        } else if let since = endpoint.connectingSince, context.now - since >= connections.hedgeDelay {
             context.marks.hit(.hedgeDialed)
             searchForLeader()
         } else if needsSpareConnection, endpoint.openConnection != nil {

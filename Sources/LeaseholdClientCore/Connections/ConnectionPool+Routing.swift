@@ -36,7 +36,7 @@ extension ConnectionPool {
     func awaitsDirectPath(now: MonotonicTime) -> Bool {
         guard configuration.prefersLeader, let index = leader ?? reportedLeader else { return false }
         guard endpoints[index].dialFailures == 0, endpoints[index].directPath.failures == 0 else { return false }
-        if let since = endpoints[index].connectingSince { return now - since < dialTiming.hedgeDelay }
+        if let since = endpoints[index].connectingSince { return now - since < hedgeDelay }
         return endpoints[index].isIdle
     }
 
@@ -50,11 +50,29 @@ extension ConnectionPool {
     /// unreachable for a client of a load balancer.
     var canHedge: Bool { configuration.endpoints.count > 1 }
 
+    /// The least time between two dials or pings of a client that only renews.
+    var patientPause: Nanoseconds { Swift.min(patience, dialTiming.longestTimeout) / 5 }
+
+    /// How long a dial may take before the next endpoint is dialed too.
+    var hedgeDelay: Nanoseconds { Swift.max(dialTiming.hedgeDelay, patientPause) }
+
+    /// When the dial, the handshake or the ping of an endpoint times out, if one is pending.
+    ///
+    /// A slow node may be about to answer. So a client that only renews keeps the connection longer, if it can try
+    /// other nodes meanwhile.
+    func timeout(of endpoint: Endpoint) -> MonotonicTime? {
+        let shortest = canHedge ? patience * 3 / 2 : .zero
+        if let since = endpoint.connectingSince {
+            return since + Swift.max(endpoint.dialTimeout, Swift.min(shortest, dialTiming.longestTimeout))
+        }
+        return endpoint.ping.map { Swift.max($0.expiresAt, $0.sentAt + shortest) }
+    }
+
     /// Until when no other node is dialed, because a recent dial may still succeed. Nil if there is no such dial.
     func hedgeEnd(now: MonotonicTime) -> MonotonicTime? {
         var end = now
         for endpoint in endpoints {
-            if let since = endpoint.connectingSince { end = Swift.max(end, since + dialTiming.hedgeDelay) }
+            if let since = endpoint.connectingSince { end = Swift.max(end, since + hedgeDelay) }
         }
         return end > now ? end : nil
     }
@@ -72,7 +90,7 @@ extension ConnectionPool {
         // What was due in this turn has been done. A deadline in the past would keep the client from sleeping.
         let soonest = now + .milliseconds(1)
         var deadline = MonotonicTime.never
-        for endpoint in endpoints { deadline = Swift.min(deadline, endpoint.timeout ?? .never) }
+        for endpoint in endpoints { deadline = Swift.min(deadline, timeout(of: endpoint) ?? .never) }
         guard wantsLeader(now: now) else {
             let quiet = nextQuietDeadline(hasReadyRequests: hasReadyRequests, needsSpare: needsSpare, now: now)
             return Swift.min(deadline, Swift.max(quiet, soonest))
@@ -87,8 +105,8 @@ extension ConnectionPool {
         }
         let isConnecting = hedgeEnd(now: now) != nil
         for endpoint in endpoints {
-            if isSearching, let since = endpoint.connectingSince, since + dialTiming.hedgeDelay > now {
-                deadline = Swift.min(deadline, since + dialTiming.hedgeDelay)
+            if isSearching, let since = endpoint.connectingSince, since + hedgeDelay > now {
+                deadline = Swift.min(deadline, since + hedgeDelay)
             }
             if isForwarding { continue }
             if isSearching {

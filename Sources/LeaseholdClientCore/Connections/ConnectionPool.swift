@@ -57,6 +57,8 @@ struct ConnectionPool: Sendable {
     private var spareDialCount = 0
     var dialTiming: DialTiming
     var demand: LeaderDemand
+    /// While the client does nothing but renew claims, their patience. Dials and pings then take their time too.
+    var patience = Nanoseconds.zero
 
     init(_ configuration: ClientConfiguration, instance: ClientInstance, _ random: inout RandomSource) {
         (self.configuration, self.instance) = (configuration, instance)
@@ -405,7 +407,7 @@ struct ConnectionPool: Sendable {
     private mutating func postponePing(_ index: Int, _ context: inout ClientContext) {
         searchFailures += 1
         let delay = ClientTiming.leaderSearchBackoff.delay(afterFailures: searchFailures, &context.random)
-        endpoints[index].nextPingAt = context.now + Swift.max(delay, .milliseconds(1))
+        endpoints[index].nextPingAt = context.now + Swift.max(delay, patientPause, .milliseconds(1))
     }
 
     /// Dials the next endpoint while no leader is known, unless a dial that began recently may still succeed.

@@ -116,7 +116,4 @@ struct Endpoint: Sendable {
         case .idle, .open: nil
         }
     }
-
-    /// When the dial, the handshake or the ping times out, if one is pending.
-    var timeout: MonotonicTime? { connectingSince.map { $0 + dialTimeout } ?? ping?.expiresAt }
 }

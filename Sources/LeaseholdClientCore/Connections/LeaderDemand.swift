@@ -53,10 +53,13 @@ struct LeaderDemand: Sendable {
     /// Records that a request is ready to be sent.
     /// - Parameters:
     ///   - deadline: When the request fails, or the first lease that it renews expires.
+    ///   - shortest: The client does not search within this time.
     ///   - needsLeader: False if any node can answer.
-    mutating func recordWait(until deadline: MonotonicTime, needsLeader: Bool, now: MonotonicTime) {
+    mutating func recordWait(
+        until deadline: MonotonicTime, atLeast shortest: Nanoseconds = .zero, needsLeader: Bool, now: MonotonicTime
+    ) {
         let patience = Swift.min(Swift.max(deadline - now, .zero) / 3, Self.maxPatience)
-        searchAt = Swift.min(searchAt, now + patience / 2 + patience / 2_000 * share)
+        searchAt = Swift.min(searchAt, now + Swift.max(shortest, patience / 2 + patience / 2_000 * share))
         if needsLeader { awaitsLeader = true }
     }
 

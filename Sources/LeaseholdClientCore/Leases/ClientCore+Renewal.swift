@@ -5,7 +5,7 @@ import LeaseholdWire
 /// Renewals of managed leases and queued claims, many in one request.
 ///
 /// A renewal request is never retried: the next request covers the leases that it failed to renew. After a timeout, the
-/// client still accepts a late answer as long as that could extend a lease.
+/// client still accepts a late answer as long as that could extend a lease, and the next request goes to another node.
 extension ClientCore {
     /// Starts renewals for all claims that are due within a time. So leases with the same TTL are renewed together, and
     /// a lease with a long TTL is not renewed as often as one with a short TTL.
@@ -25,8 +25,22 @@ extension ClientCore {
             // The expiry of a queued claim is an estimate. Only the cluster's answer confirms it (trap 61).
             let end = leases[index].isWaiting ? now + ttl : leases[index].expiresAt
             requests.addLease(leases.handle(index), ttl: ttl, expiresAt: end, to: current, now: now)
+            requests[current].attemptTimeout = Swift.min(
+                requests[current].attemptTimeout, renewalTimeout(of: index, expiresAt: end))
+            if leases[index].failures > 0 { requests[current].repeatsRenewal = true }
             leases.beginRenewal(index)
         }
+        leases.updatePatience()
+    }
+
+    /// How long the next attempt to renew a claim may be silent.
+    private func renewalTimeout(of index: Int, expiresAt: MonotonicTime) -> Nanoseconds {
+        let patience = ClientTiming.renewalPatience(ttl: leases[index].details.ttl)
+        // One silent node must not delay a hand-over.
+        let hasWaitingCaller = leases[index].isUrgent || leases[index].isWaiting
+        if hasWaitingCaller, leases[index].failures == 0 { return Swift.min(patience, configuration.attemptTimeout) }
+        // A renewal that begins late still gets a second attempt.
+        return Swift.min(patience, Swift.max((expiresAt - context.now) / 2, patience / 4))
     }
 
     /// Handles a renewal that was not sent or not answered in time.
@@ -65,6 +79,12 @@ extension ClientCore {
         let handles = requests[index].renewedLeases
         guard context.statuses.count == handles.count else { return handleFailedRenewal(index, at: context.now) }
         let isLate = requests[index].phase == .awaitingLateAnswer
+        if isLate {
+            // A successor that still waits for a node may be needless now. Its other leases are renewed again.
+            for unsent in requests.readyIndices(where: \.repeatsRenewal) {
+                handleFailedRenewal(unsent, isRisk: false, at: context.now)
+            }
+        }
         for (position, (status, handle)) in zip(context.statuses, handles).enumerated() {
             guard let lease = leases.index(of: handle) else { continue }
             if isLate { context.marks.hit(.lateRenewalUsed) } else { leases[lease].isRenewing = false }

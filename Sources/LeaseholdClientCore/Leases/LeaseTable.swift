@@ -15,6 +15,8 @@ struct LeaseTable: Sendable {
     private(set) var nextDeadline = MonotonicTime.never
     /// Held leases, and acquires in flight that ask for one.
     private(set) var reservedCount = 0
+    /// The ``ClientTiming/renewalPatience(ttl:)`` of the shortest TTL, when renewals were last started.
+    private(set) var patience = Nanoseconds.zero
     /// Claims that were reported as granted since the last turn. Never iterated.
     var grantNotices: [ClaimID: GrantNotice] = [:]
     /// Reused by each renewal.
@@ -130,6 +132,9 @@ struct LeaseTable: Sendable {
         return random.duration(in: (third - third / 10)...(third + third / 10))
     }
 
+    /// - Complexity: O(leases)
+    mutating func updatePatience() { patience = ClientTiming.renewalPatience(ttl: shortestTTL ?? .zero) }
+
     mutating func beginRenewal(_ index: Int) { (leases[index].isRenewing, leases[index].isUrgent) = (true, false) }
 
     /// Renews a claim in this turn, without waiting for others.
@@ -183,7 +188,11 @@ struct LeaseTable: Sendable {
         leases[index].isRenewing = false
         leases[index].failures += 1
         let backoff = Backoff.renewal(ttl: leases[index].details.ttl)
-        let pause = delay + backoff.delay(afterFailures: leases[index].failures, &context.random)
+        var pause = delay + backoff.delay(afterFailures: leases[index].failures, &context.random)
+        // The quick retries of a whole fleet would take the time that the nodes need for an election.
+        if !isRisk, leases[index].waitingRequest == nil {
+            pause = Swift.max(pause, context.random.duration(in: (patience / 8)...(patience / 4)))
+        }
         let remaining: Nanoseconds = leases[index].expiresAt - time
         // A held lease is renewed again in any case while there is time. A queued claim may wait beyond its estimated
         // end.

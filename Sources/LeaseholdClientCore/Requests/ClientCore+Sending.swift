@@ -36,6 +36,10 @@ extension ClientCore {
             assert(survey.hasPassed, "each round passes or finds an obstacle")
         }
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
+        guard !requests.hasOpenRenewal(index, at: endpoint, now: context.now) else {
+            awaitOpenRenewal(index)
+            return false
+        }
         if requests[index].isManaged, requests[index].firstSentAt == nil {
             if let rollback = cluster.rollbackDetector.rollback {
                 // Only the end of this connection lets the client find the restored cluster.
@@ -76,10 +80,21 @@ extension ClientCore {
         return true
     }
 
+    /// A second attempt at the same node would only queue behind the first. A ping shows whether the connection is dead.
+    private mutating func awaitOpenRenewal(_ index: Int) {
+        connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
+        // A gateway has thousands of renewals, which must not be examined in every turn.
+        if requests[index].isCallerRenewal {
+            requests.postpone(index, until: context.now + requests[index].attemptTimeout / 4)
+        }
+    }
+
     private mutating func recordDemand(of index: Int) {
         guard requests[index].pinnedEndpoint < 0 else { return }
         let deadline = Swift.min(requests[index].deadline, requests[index].earliestExpiry)
-        connections.demand.recordWait(until: deadline, needsLeader: !requests[index].allowsStale, now: context.now)
+        let patience = requests[index].kind == .keepAlive ? requests[index].attemptTimeout : .zero
+        connections.demand.recordWait(
+            until: deadline, atLeast: patience, needsLeader: !requests[index].allowsStale, now: context.now)
     }
 
     /// Chooses the endpoint for the next attempt: the leader, or a follower that forwards the request to it. Stale

@@ -114,6 +114,8 @@ struct PendingRequest: Sendable {
     var renewedLeases: [LeaseHandle] = []
     /// When the first of them expires.
     var earliestExpiry = MonotonicTime.never
+    /// Whether the previous renewal of one of them has failed.
+    var repeatsRenewal = false
 
     /// True when no attempt already sent can still take effect unnoticed.
     var areAttemptsResolved: Bool {
@@ -128,6 +130,9 @@ struct PendingRequest: Sendable {
         guard case .writeRecord(let write) = command else { return kind == .acquire }
         return write.claim.kind == .acquire || write.claim.kind == .lock
     }
+
+    /// Whether the command renews claims that the client does not manage.
+    var isCallerRenewal: Bool { traits?.claimEffect == .renews }
 
     /// Whether the request is an urgent command. It is sent to any node while no leader is known.
     var isUrgentCommand: Bool { kind == .keepAlive || traits?.priority == .urgent }

@@ -194,6 +194,15 @@ struct RequestTable: Sendable {
         return slots[index].phase == .ready && slots[index].generation == request.generation
     }
 
+    /// The slots of some requests that wait to be sent.
+    func readyIndices(where isIncluded: (PendingRequest) -> Bool) -> [Int] {
+        var found: [Int] = []
+        for request in readyQueue where isReady(request) && isIncluded(slots[Int(request.slot)]) {
+            found.append(Int(request.slot))
+        }
+        return found
+    }
+
     /// Takes the queue of requests to send. The caller puts back those that have to wait.
     mutating func takeReadyQueue() -> [RequestHandle] {
         var queue: [RequestHandle] = []
@@ -341,22 +350,33 @@ struct RequestTable: Sendable {
     /// Adds a renewal without leases, to be sent in this turn.
     mutating func addRenewal(now: MonotonicTime) -> Int {
         let index = allocate(.keepAlive)
-        slots[index].attemptTimeout = configuration.attemptTimeout
+        slots[index].attemptTimeout = .max
         slots[index].deadline = now
         enter(.ready, index, until: now + configuration.attemptTimeout)
         readyQueue.append(handle(index))
         return index
     }
 
-    /// Adds a lease to a renewal, which then times out after a quarter of the shortest TTL.
+    /// Adds a lease to a renewal, which fails if it finds no node within a quarter of the shortest TTL.
     mutating func addLease(
         _ lease: LeaseHandle, ttl: Nanoseconds, expiresAt: MonotonicTime, to index: Int, now: MonotonicTime
     ) {
         slots[index].renewedLeases.append(lease)
         slots[index].earliestExpiry = Swift.min(slots[index].earliestExpiry, expiresAt)
-        slots[index].attemptTimeout = Swift.min(slots[index].attemptTimeout, ttl / 4)
         slots[index].deadline = Swift.max(slots[index].deadline, expiresAt)
         enter(.ready, index, until: Swift.min(slots[index].phaseEndsAt, now + ttl / 4))
+    }
+
+    /// Whether a request is a renewal, and a node still has an earlier attempt of it. An attempt for managed leases
+    /// counts for 2.5 times its timeout, which is usually half of the TTL.
+    /// - Complexity: O(requests) if a renewal of managed leases has failed, otherwise O(1).
+    func hasOpenRenewal(_ index: Int, at endpoint: Int, now: MonotonicTime) -> Bool {
+        if slots[index].isCallerRenewal { return slots[index].attempts.contains { $0.endpoint == endpoint } }
+        guard slots[index].repeatsRenewal else { return false }
+        return slots.contains { earlier in
+            guard earlier.phase == .awaitingLateAnswer, let attempt = earlier.attempts.last else { return false }
+            return attempt.endpoint == endpoint && now - attempt.sentAt < earlier.attemptTimeout * 5 / 2
+        }
     }
 
     /// Keeps a renewal that failed while a late answer could still extend its leases. Later renewals replace it.

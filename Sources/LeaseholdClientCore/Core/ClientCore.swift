@@ -74,7 +74,7 @@ package struct ClientCore: Sendable {
     // MARK: The turn
 
     /// Ends the turn of the driver: handles everything that is due, and sends requests.
-    /// - Complexity: O(requests sent + endpoints), and O(requests + leases) when a timer is due.
+    /// - Complexity: O(requests sent + endpoints), and O(leases) when the timer of a lease is due.
     package mutating func endTurn(now: MonotonicTime) {
         guard !isShutDown else { return }
         followGrantNotices(now: now)

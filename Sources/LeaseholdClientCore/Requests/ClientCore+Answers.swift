@@ -423,10 +423,12 @@ extension ClientCore {
     // MARK: Timers
 
     /// Handles the requests whose phase has ended.
-    /// - Complexity: O(requests)
+    /// - Complexity: O(log n) for each of them.
     mutating func handleRequestTimers() {
-        requests.beginTimerPass()
-        for index in requests.indices where requests.handleTimer(index, now: context.now) { handlePhaseEnd(index) }
+        // The end of one request can change another.
+        for index in requests.takeDue(now: context.now) where requests[index].phaseEndsAt <= context.now {
+            handlePhaseEnd(index)
+        }
     }
 
     private mutating func handlePhaseEnd(_ index: Int) {

@@ -11,8 +11,8 @@ struct RequestTable: Sendable {
     private var freeSlots: [UInt32] = []
     /// Requests to send, oldest first. Those that are no longer ready are skipped.
     private var readyQueue: [RequestHandle] = []
-    /// No request ends its phase before this.
-    private(set) var nextDeadline = MonotonicTime.never
+    /// When each request ends its phase.
+    private var timers = DeadlineHeap()
 
     /// All requests, those that the client makes itself included.
     private(set) var count = 0
@@ -104,6 +104,7 @@ struct RequestTable: Sendable {
     mutating func remove(_ index: Int) {
         if slots[index].kind != .keepAlive { callerRequestCount -= 1 }
         slots[index].invalidate()
+        timers.remove(index)
         freeSlots.append(UInt32(index))
         count -= 1
     }
@@ -135,7 +136,7 @@ struct RequestTable: Sendable {
 
     private mutating func enter(_ phase: PendingRequest.Phase, _ index: Int, until time: MonotonicTime) {
         slots[index].enter(phase, until: time)
-        nextDeadline = Swift.min(nextDeadline, time)
+        timers.set(time, of: index)
     }
 
     /// Queues a request to be sent as soon as a suitable node is connected.
@@ -171,18 +172,17 @@ struct RequestTable: Sendable {
     /// Lets a request wait for a node's notice about the claims that it follows.
     mutating func awaitNotice(_ index: Int, until time: MonotonicTime) { enter(.awaitingNotice, index, until: time) }
 
-    /// Starts a pass over all timers. The pass calls ``handleTimer(_:now:)`` for each slot.
-    mutating func beginTimerPass() { nextDeadline = .never }
+    /// No request ends its phase before this.
+    var nextDeadline: MonotonicTime { timers.earliest }
 
-    /// Returns whether the phase of a request has ended. If not, its end is taken into account for the next pass.
-    mutating func handleTimer(_ index: Int, now: MonotonicTime) -> Bool {
-        guard isActive(index) else { return false }
-        if slots[index].phaseEndsAt <= now { return true }
-        nextDeadline = Swift.min(nextDeadline, slots[index].phaseEndsAt)
-        return false
+    /// Returns the requests whose phase has ended. The caller completes each one, or lets it enter another phase.
+    mutating func takeDue(now: MonotonicTime) -> [Int] {
+        var due: [Int] = []
+        while let index = timers.popDue(at: now) { due.append(index) }
+        return due.sorted()
     }
 
-    mutating func stopTimers() { nextDeadline = .never }
+    mutating func stopTimers() { timers = DeadlineHeap() }
 
     // MARK: Sending
 

@@ -26,19 +26,11 @@ extension ConnectionLoop {
 
     /// Returns whether a listener may accept another connection. At its limit, ends the connection that this side
     /// closed first, or else a TLS handshake. Otherwise, clients without an identity could keep others from connecting.
-    /// - Complexity: O(connections) at the limit.
     mutating func makeRoom(at listener: Int) -> Bool {
         if listeners[listener].connections < listeners[listener].maxConnections { return true }
-        for (id, _) in deadlines {
-            guard let slot = table.slot(of: id), table[slot].listener == listener else { continue }
-            switch table[slot].phase {
-            case .closing, .draining:
-                releaseConnection(slot)
-                return true
-            case .free, .resolving, .connecting, .tlsHandshake, .open: continue
-            }
-        }
-        return displaceHandshake(at: listener)
+        guard let slot = listeners[listener].closing.popDue(at: .never) else { return displaceHandshake(at: listener) }
+        releaseConnection(slot)
+        return true
     }
 
     mutating func beginDraining(_ slot: Int) {
@@ -63,38 +55,21 @@ extension ConnectionLoop {
 
     mutating func setDeadline(_ id: ConnectionID, in delay: Nanoseconds) {
         let deadline = SystemClocks.monotonic + delay
-        // A flood of short connections would otherwise leave thousands of stale entries.
-        if deadlines.count > 2 * table.count + 64 { Self.removeStale(from: &deadlines, table) }
-        deadlines.append((id, deadline))
-        nextDeadline = min(nextDeadline, deadline)
+        deadlines.set(deadline, of: id.slot)
+        let listener = table[id.slot].listener
+        if listener >= 0, table[id.slot].phase == .closing { listeners[listener].closing.set(deadline, of: id.slot) }
     }
 
-    private static func removeStale(
-        from deadlines: inout [(id: ConnectionID, time: MonotonicTime)], _ table: borrowing ConnectionTable
-    ) {
-        deadlines.removeAll { entry in table.slot(of: entry.id).map { table[$0].phase == .open } ?? true }
-    }
+    var nextDeadline: MonotonicTime { min(deadlines.earliest, nextAlternative) }
 
     /// Ends connection attempts and closings that have timed out.
     mutating func expireDeadlines(_ events: inout [LoopEvent]) {
         let now = SystemClocks.monotonic
-        guard nextDeadline <= now else { return }
-        nextDeadline = .never
-        if !slowDials.isEmpty { continueSlowDials(now: now, &events) }
-        var kept = 0
-        for index in 0..<deadlines.count {
-            let (id, deadline) = deadlines[index]
-            guard let slot = table.slot(of: id), table[slot].phase != .open else { continue }
-            if deadline <= now {
-                let wasDialing = table[slot].dial != nil
-                releaseConnection(slot)
-                if wasDialing { events.append(.dialFailed(id, .timedOut)) }
-            } else {
-                deadlines[kept] = deadlines[index]
-                kept += 1
-                nextDeadline = min(nextDeadline, deadline)
-            }
+        if now >= nextAlternative { continueSlowDials(now: now, &events) }
+        while let slot = deadlines.popDue(at: now) {
+            guard table[slot].phase != .open else { continue }
+            if table[slot].dial != nil { events.append(.dialFailed(table.id(at: slot), .timedOut)) }
+            releaseConnection(slot)
         }
-        deadlines.removeSubrange(kept...)
     }
 }

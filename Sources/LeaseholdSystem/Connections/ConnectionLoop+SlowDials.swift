@@ -12,16 +12,17 @@ extension ConnectionLoop {
         let (id, time) = (table.id(at: slot), SystemClocks.monotonic + Self.alternativeDelay)
         if table[slot].dial?.alternativeAt == .never { slowDials.append(id) }
         table[slot].dial?.alternativeAt = time
-        nextDeadline = min(nextDeadline, time)
+        nextAlternative = min(nextAlternative, time)
     }
 
     /// Tries the alternatives that are due.
     mutating func continueSlowDials(now: MonotonicTime, _ events: inout [LoopEvent]) {
+        nextAlternative = .never
         for id in exchange(&slowDials, with: []) {
             guard let slot = table.slot(of: id), let dial = table[slot].dial else { continue }
             guard now >= dial.alternativeAt else {
                 slowDials.append(id)
-                nextDeadline = min(nextDeadline, dial.alternativeAt)
+                nextAlternative = min(nextAlternative, dial.alternativeAt)
                 continue
             }
             table[slot].dial?.alternativeAt = .never

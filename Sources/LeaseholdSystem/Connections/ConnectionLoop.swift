@@ -34,8 +34,7 @@ package struct ConnectionLoop: ~Copyable {
     /// Events for the next ``wait(until:into:)``.
     var deferredEvents: [LoopEvent] = []
     /// Time limits for connection attempts and for closing.
-    var deadlines: [(id: ConnectionID, time: MonotonicTime)] = []
-    var nextDeadline = MonotonicTime.never
+    var deadlines = DeadlineHeap()
     /// No connection ends with its certificate, or needs a replacement, before this.
     var nextLifetimeCheck = WallTime.never
     var random: RandomSource
@@ -58,6 +57,7 @@ package struct ConnectionLoop: ~Copyable {
     var keepsAddresses = false
     /// Dials for which an alternative is scheduled. Some may have ended.
     var slowDials: [ConnectionID] = []
+    var nextAlternative = MonotonicTime.never
     /// A reserved descriptor. It is closed when descriptors run out, so that waiting connections can be accepted and
     /// rejected.
     var reservedDescriptor: Int32
@@ -85,6 +85,8 @@ package struct ConnectionLoop: ~Copyable {
         var security: ListenerSecurity?
         var connections = 0
         var handshakes = PendingHandshakes()
+        /// The connections that this side has closed, by their time limits.
+        var closing = DeadlineHeap()
 
         /// A heartbeat or a completed sync that waits behind thousands of clients can cause an election.
         var priority: Poller.Priority { isShared ? .low : .normal }
@@ -369,7 +371,11 @@ package struct ConnectionLoop: ~Copyable {
     /// Closes the descriptor of a connection and frees its slot. The kernel removes closed descriptors from the poller.
     mutating func releaseConnection(_ slot: Int) {
         let listener = table[slot].listener
-        if listener >= 0 { listeners[listener].connections -= 1 }
+        if listener >= 0 {
+            listeners[listener].connections -= 1
+            listeners[listener].closing.remove(slot)
+        }
+        deadlines.remove(slot)
         if let ticket = table[slot].handshakeTicket { handshakes?.thread.cancel(ticket) }
         endHandshake(slot, hasFailed: true)
         setCharge(slot, 0)

@@ -5,7 +5,7 @@ package import LeaseholdBase
 ///
 /// Under overload, the oldest handshake is the one whose client is about to time out, so work on it is lost (Maurer,
 /// "Fail at Scale", 2015). With round-robin scheduling, all handshakes would finish at the same time, and as late.
-struct HandshakeQueue<Item: Equatable & Sendable>: Sendable {
+struct HandshakeQueue<Item: Sendable>: Sendable {
     private var begun: [Item] = []
     private var new: [Item] = []
 
@@ -17,10 +17,17 @@ struct HandshakeQueue<Item: Equatable & Sendable>: Sendable {
     mutating func append(_ item: Item, hasBegun: Bool) { if hasBegun { begun.append(item) } else { new.append(item) } }
 
     mutating func popFirst() -> Item? { hasBegun ? begun.removeFirst() : new.popLast() }
+}
 
+extension HandshakeQueue where Item: Comparable {
+    /// Removes an item. The items must have been appended in ascending order.
     mutating func remove(_ item: Item) {
-        if let index = begun.firstIndex(of: item) { begun.remove(at: index) }
-        if let index = new.lastIndex(of: item) { new.remove(at: index) }
+        func remove(from items: inout [Item]) {
+            let index = items.partitioningIndex { $0 >= item }
+            if index < items.count, items[index] == item { items.remove(at: index) }
+        }
+        remove(from: &begun)
+        remove(from: &new)
     }
 }
 
@@ -108,27 +115,15 @@ package struct HandshakeScheduler: Sendable {
         }
     }
 
-    private struct Account: Hashable {
-        var network: NetworkSource
-        var port: Int32
-        var level: UInt8
-
-        init(_ source: HandshakeSource, level: Int = 0) {
-            (network, port, self.level) = (source.address.network(at: level), source.port, UInt8(level))
-        }
-    }
-
     /// Recent processor time.
     private struct Usage {
         var total = Nanoseconds.zero
         /// The part for handshakes that have identified nobody.
         var failed = Nanoseconds.zero
 
+        var weight: Int64 { max(total - HandshakeScheduler.freeUsage, .zero).rawValue }
         var isThrottled: Bool { failed >= HandshakeScheduler.notableUsage && failed * 2 > total }
     }
-
-    /// Lower ranks go first: by class, by usage, and as in a ``HandshakeQueue``.
-    private typealias Rank = (class: Int, usage: Nanoseconds, position: Ticket)
 
     private static var savedTime: Nanoseconds { .seconds(10) }
     /// Usage is halved this often.
@@ -148,9 +143,15 @@ package struct HandshakeScheduler: Sendable {
     private var idleTime: IdleTime
     /// Whether the step that runs was given idle time. It costs no budget then.
     private var usesIdleTime = false
-    private var usage: [Account: Usage] = [:]
+    private var usage: [NetworkAccount: Usage] = [:]
     /// The listeners limit the number of steps.
     private var waiting: [HandshakeSource: HandshakeQueue<Ticket>] = [:]
+    /// The sources that wait: by their usage, and then as in a ``HandshakeQueue``.
+    private var ranking = SourceRanking()
+    /// The members among them.
+    private var memberRanking = SourceRanking()
+    /// The source with the most usage, if that is notable.
+    private var heaviest: (source: HandshakeSource?, total: Nanoseconds) = (nil, Self.notableUsage)
     private var refilledAt: MonotonicTime
     private var nextDecay: MonotonicTime
     /// The source with the most usage that had to wait for the budget or went last, since the owner last cleared this.
@@ -167,37 +168,34 @@ package struct HandshakeScheduler: Sendable {
 
     package mutating func add(_ ticket: Ticket, from source: HandshakeSource, hasBegun: Bool) {
         waiting[source, default: HandshakeQueue()].append(ticket, hasBegun: hasBegun)
+        updateRank(of: source)
     }
 
     /// Removes a step, if it is waiting.
     package mutating func remove(_ ticket: Ticket, from source: HandshakeSource) {
         waiting[source]?.remove(ticket)
         if waiting[source]?.isEmpty == true { waiting[source] = nil }
+        updateRank(of: source)
     }
 
     /// Removes and returns the next step, if the budget allows it.
     /// - Parameter processTime: The processor time that all threads have used since the process started.
-    /// - Complexity: O(sources that wait).
+    /// - Complexity: That of an update of a ``SourceRanking``. Every two seconds, all sources are updated.
     package mutating func next(now: MonotonicTime, processTime: Nanoseconds) -> Decision {
         advance(to: now)
         idleTime.update(now: now, processTime: processTime)
-        var best: (source: HandshakeSource, ticket: Ticket, rank: Rank)?
-        var heaviest: (source: HandshakeSource?, total: Nanoseconds) = (nil, Self.notableUsage)
-        for (source, queue) in waiting {
-            guard let ticket = queue.first else { continue }
-            let own = usage[Account(source)] ?? Usage()
-            let rank = rank(of: source, own, position: queue.hasBegun ? ticket : .max - ticket)
-            if best.map({ rank < $0.rank }) ?? true { best = (source, ticket, rank) }
-            if own.total >= heaviest.total { heaviest = (source, own.total) }
+        let member = memberBudget.credit > .zero ? memberRanking.first : nil
+        guard let best = member ?? ranking.first, let ticket = waiting[best.source]?.first else { return .idle }
+        usesIdleTime = member == nil && !best.rank.isThrottled && idleTime.isAvailable
+        if member == nil, !usesIdleTime {
+            let neededCredit = best.rank.isThrottled ? budget.capacity - budget.capacity / 100 : .zero
+            let delay = budget.delay(until: neededCredit)
+            // On a busy machine, a flood may never exhaust the budget.
+            if delay > .zero || best.rank.isThrottled { throttled = heaviest.source ?? throttled }
+            guard delay == .zero else { return .wait(delay) }
         }
-        guard let best else { return .idle }
-        usesIdleTime = best.rank.class == Self.ordinaryClass && idleTime.isAvailable
-        let delay = usesIdleTime ? .zero : delay(forClass: best.rank.class)
-        // On a busy machine, a flood may never exhaust the budget.
-        if delay > .zero || best.rank.class == Self.throttledClass { throttled = heaviest.source ?? throttled }
-        guard delay == .zero else { return .wait(delay) }
-        remove(best.ticket, from: best.source)
-        return .run(best.ticket)
+        remove(ticket, from: best.source)
+        return .run(ticket)
     }
 
     /// Records the processor time of the step that ``next(now:processTime:)`` has returned last.
@@ -209,37 +207,33 @@ package struct HandshakeScheduler: Sendable {
         }
         advance(to: now)
         for level in 0..<NetworkSource.levelCount {
-            change(Account(source, level: level)) { $0.total = $0.total + cost }
+            change(NetworkAccount(source, level: level)) { $0.total = $0.total + cost }
         }
+        updateRank(of: source)
     }
 
     /// Records that a handshake has identified nobody.
     /// - Parameter cost: The time of all its steps, which was charged before.
     package mutating func recordFailure(costing cost: Nanoseconds, of source: HandshakeSource) {
-        change(Account(source)) { $0.failed = $0.failed + cost }
+        change(NetworkAccount(source)) { $0.failed = $0.failed + cost }
+        updateRank(of: source)
     }
-
-    private static var memberClass: Int { 0 }
-    private static var ordinaryClass: Int { 1 }
-    private static var throttledClass: Int { 2 }
 
     private func usesMemberBudget(_ source: HandshakeSource) -> Bool { source.isMember && memberBudget.credit > .zero }
 
-    private func rank(of source: HandshakeSource, _ own: Usage, position: Ticket) -> Rank {
-        var total = max(own.total - Self.freeUsage, .zero)
-        for level in 1..<NetworkSource.levelCount where !source.isKnown {
-            total = total + max((usage[Account(source, level: level)]?.total ?? .zero) - Self.freeUsage, .zero)
+    private mutating func updateRank(of source: HandshakeSource) {
+        let own = usage[NetworkAccount(source)] ?? Usage()
+        var rank: SourceRanking.Rank?
+        if let queue = waiting[source], let ticket = queue.first {
+            rank = SourceRanking.Rank(
+                isThrottled: own.isThrottled, weight: own.weight, position: queue.hasBegun ? ticket : .max - ticket)
+            if own.total >= heaviest.total { heaviest = (source, own.total) }
         }
-        let ownClass = own.isThrottled ? Self.throttledClass : Self.ordinaryClass
-        return (usesMemberBudget(source) ? Self.memberClass : ownClass, total, position)
+        ranking.update(source, to: rank, ignoresNetworks: source.isKnown) { [usage] in usage[$0]?.weight ?? 0 }
+        if source.isMember { memberRanking.update(source, to: rank, ignoresNetworks: true) { _ in 0 } }
     }
 
-    private func delay(forClass rankClass: Int) -> Nanoseconds {
-        if rankClass == Self.memberClass { return .zero }
-        return budget.delay(until: rankClass == Self.throttledClass ? budget.capacity - budget.capacity / 100 : .zero)
-    }
-
-    private mutating func change(_ account: Account, _ body: (inout Usage) -> Void) {
+    private mutating func change(_ account: NetworkAccount, _ body: (inout Usage) -> Void) {
         if usage.count < Self.maxAccounts || usage[account] != nil { body(&usage[account, default: Usage()]) }
     }
 
@@ -255,5 +249,7 @@ package struct HandshakeScheduler: Sendable {
             let new = Usage(total: old.total / divisor, failed: old.failed / divisor)
             return max(new.total, new.failed) < Self.minUsage ? nil : new
         }
+        heaviest = (nil, Self.notableUsage)
+        for source in waiting.keys { updateRank(of: source) }
     }
 }

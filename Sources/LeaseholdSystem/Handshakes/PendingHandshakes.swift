@@ -1,79 +1,74 @@
 package import LeaseholdBase
 
-/// The accepted connections of a listener whose caller is not known yet, from the oldest.
+/// The accepted connections of a listener whose caller is not known yet.
 ///
-/// All operations take O(n) and do not allocate, so a flood of connections costs microseconds each.
+/// No operation looks at all connections, so a flood of them costs microseconds each.
 package struct PendingHandshakes {
-    private struct Entry {
-        let id: ConnectionID
-        let source: NetworkSource
-        let hasReserve: Bool
-        /// The sum of the connections in each network of the source.
-        var crowding: Int
-    }
-
-    private var entries: [Entry] = []
+    /// The connections of each source, from the oldest. None of the dictionaries is ever iterated.
+    private var queues: [HandshakeSource: [(id: ConnectionID, number: UInt64)]] = [:]
+    private var connections: [ConnectionID: (source: HandshakeSource, number: UInt64)] = [:]
+    private var lastNumber: UInt64 = 0
+    /// The number of connections in each network.
+    private var counts: [NetworkAccount: Int64] = [:]
+    /// The most crowded source is first: the one with the highest sum of the connections in each of its networks.
+    private var strangers = SourceRanking()
+    /// The same for the sources with a reserve.
+    private var known = SourceRanking()
 
     /// How many connections of a member or a known client are closed last. A node needs one.
     private static var reservedCount: Int { 4 }
+    /// How many of a source's oldest connections are candidates for being closed.
+    private static var candidateCount: Int { 32 }
 
     package init() {}
 
-    package var count: Int { entries.count }
+    package var count: Int { connections.count }
 
-    package mutating func insert(_ id: ConnectionID, from source: NetworkSource, hasReserve: Bool) {
-        let others = changeCrowding(around: source, by: 1)
-        entries.append(
-            Entry(id: id, source: source, hasReserve: hasReserve, crowding: others + NetworkSource.levelCount))
+    package mutating func insert(_ id: ConnectionID, from address: NetworkSource, hasReserve: Bool) {
+        let source = HandshakeSource(address: address, port: 0, isKnown: hasReserve)
+        lastNumber += 1
+        connections[id] = (source, lastNumber)
+        queues[source, default: []].append((id, lastNumber))
+        changeCounts(of: source, by: 1)
     }
 
     package mutating func remove(_ id: ConnectionID) {
-        guard let index = entries.firstIndex(where: { $0.id == id }) else { return }
-        _ = changeCrowding(around: entries.remove(at: index).source, by: -1)
+        guard let (source, number) = connections.removeValue(forKey: id), var queue = queues.removeValue(forKey: source)
+        else { return }
+        queue.remove(at: queue.partitioningIndex { $0.number >= number })
+        if !queue.isEmpty { queues[source] = queue }
+        changeCounts(of: source, by: -1)
     }
 
-    /// Returns the crowding that the entries cause for the source.
-    private mutating func changeCrowding(around source: NetworkSource, by change: Int) -> Int {
-        var (total, index) = (0, 0)
-        // A range is several times slower in debug builds.
-        while index < entries.count {
-            let levels = source.sharedLevels(with: entries[index].source)
-            entries[index].crowding += change * levels
-            total += levels
-            index += 1
+    private mutating func changeCounts(of source: HandshakeSource, by change: Int64) {
+        for level in 1..<NetworkSource.levelCount {
+            let network = NetworkAccount(source, level: level)
+            let count = counts[network, default: 0] + change
+            counts[network] = count == 0 ? nil : count
         }
-        return total
+        let rank = queues[source].map { SourceRanking.Rank(weight: -Int64($0.count), position: $0[0].number) }
+        strangers.update(source, to: source.isKnown ? nil : rank) { [counts] in -counts[$0, default: 0] }
+        known.update(source, to: source.isKnown ? rank : nil) { [counts] in -counts[$0, default: 0] }
     }
 
     /// The connection to close at the limit. It belongs to the most crowded source, so no source can lock out another.
     ///
-    /// If most connections of that source wait for this side, it is the oldest of those, whose turn comes last.
+    /// If most candidates of that source wait for this side, it is the oldest of those, whose turn comes last.
     /// Otherwise it is the oldest one that waits for the other side.
     package func victim(isWaitingForTurn: (ConnectionID) -> Bool) -> ConnectionID? {
-        guard let source = mostCrowdedSource else { return nil }
-        var (oldestSilent, oldestWaiting): (ConnectionID?, ConnectionID?) = (nil, nil)
-        var waitingMajority = 0
-        for entry in entries where entry.source == source {
-            if isWaitingForTurn(entry.id) {
-                (oldestWaiting, waitingMajority) = (oldestWaiting ?? entry.id, waitingMajority + 1)
-            } else {
-                (oldestSilent, waitingMajority) = (oldestSilent ?? entry.id, waitingMajority - 1)
-            }
+        guard let source = mostCrowdedSource, let candidates = queues[source]?.prefix(Self.candidateCount) else {
+            return nil
         }
-        return waitingMajority > 0 ? oldestWaiting : oldestSilent
+        let areMostWaiting = 2 * candidates.count(where: { isWaitingForTurn($0.id) }) > candidates.count
+        return candidates.first { isWaitingForTurn($0.id) == areMostWaiting }?.id
     }
 
-    private var mostCrowdedSource: NetworkSource? {
-        var (stranger, known): (Entry?, Entry?) = (nil, nil)
-        for entry in entries {
-            if entry.hasReserve {
-                if entry.crowding > known?.crowding ?? 0 { known = entry }
-            } else if entry.crowding > stranger?.crowding ?? 0 {
-                stranger = entry
-            }
+    private var mostCrowdedSource: HandshakeSource? {
+        guard let stranger = strangers.first, let reserved = known.first else {
+            return (strangers.first ?? known.first)?.source
         }
-        guard let stranger, let known else { return (stranger ?? known)?.source }
-        let isBeyondReserve = entries.count { $0.source == known.source } > Self.reservedCount
-        return isBeyondReserve && known.crowding > stranger.crowding ? known.source : stranger.source
+        let isBeyondReserve = queues[reserved.source, default: []].count > Self.reservedCount
+        let isMoreCrowded = reserved.rank.weight < stranger.rank.weight
+        return isBeyondReserve && isMoreCrowded ? reserved.source : stranger.source
     }
 }

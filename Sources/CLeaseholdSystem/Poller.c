@@ -16,7 +16,7 @@
 
 static struct epoll_event make_event(uint32_t interest, uint64_t data) {
     struct epoll_event event = {.data.u64 = data};
-    if (interest & leasehold_event_readable) event.events |= EPOLLIN;
+    if (interest & leasehold_event_readable) event.events |= EPOLLIN | EPOLLRDHUP;
     if (interest & leasehold_event_writable) event.events |= EPOLLOUT;
     return event;
 }
@@ -60,6 +60,7 @@ int32_t leasehold_poller_wait(int32_t poller, leasehold_event *events, int32_t c
         uint32_t reported = batch[index].events, ready = 0;
         if (reported & EPOLLIN) ready |= leasehold_event_readable;
         if (reported & EPOLLOUT) ready |= leasehold_event_writable;
+        if (reported & EPOLLRDHUP) ready |= leasehold_event_closed_by_peer;
         if (reported & (EPOLLERR | EPOLLHUP)) ready |= leasehold_event_broken;
         events[index] = (leasehold_event){.data = batch[index].data.u64, .events = ready};
     }

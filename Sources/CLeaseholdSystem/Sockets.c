@@ -365,6 +365,17 @@ int32_t leasehold_is_closed_by_peer(int32_t descriptor) {
     return result == 0 || (result < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR);
 }
 
+uint32_t leasehold_input_age(int32_t descriptor) {
+#ifdef __linux__
+    struct tcp_info info;
+    socklen_t length = sizeof info;
+    if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &length) == 0) return info.tcpi_last_data_recv;
+#else
+    (void)descriptor;
+#endif
+    return 0;
+}
+
 long leasehold_receive(int32_t descriptor, void *buffer, size_t count) {
     return checked(recv(descriptor, buffer, count, 0));
 }

@@ -93,7 +93,9 @@ package struct Gateway: ~Copyable {
         let now = SystemClocks.monotonic
         core.handleClientEvents(driver.clients.events, used: driver.clients.usedClients, now)
         for event in driver.httpEvents { handle(event, now) }
+        core.holders.isBehindWithRenewals = driver.loop.overload.isBehindWithRenewals(now: now)
         core.endTurn(now)
+        driver.configuration.reportOverload(driver.loop.overload)
         driver.reportThrottled(core.takeThrottledNotice(), now: now)
         if now >= nextReload { reloadCertificate(now) }
     }
@@ -101,11 +103,11 @@ package struct Gateway: ~Copyable {
     private mutating func handle(_ event: LoopEvent, _ now: MonotonicTime) {
         switch event {
         case .accepted(let id, _): core.accept(id, from: driver.address(of: id), now)
-        case .received(let id): core.receive(id, now)
+        case .received(let id): core.receive(id, isAbandoned: driver.loop.isClosedByPeer(id), now)
         case .expiring(let id): core.retire(id, now)
         case .closed(let id, _): core.end(id, now)
         // A listener without TLS recognizes HTTP by the first bytes.
-        case .unexpectedProtocol(let id, _, .http) where currentCertificates == nil: core.receive(id, now)
+        case .unexpectedProtocol(let id, _, .http) where currentCertificates == nil: handle(.received(id), now)
         case .unexpectedProtocol(let id, _, let found):
             if found == .tls {
                 driver.send(UnexpectedProtocol.tlsNotSpokenAlert, to: id)

@@ -73,6 +73,12 @@ final class SocketDriver: GatewayDriver {
 
     func abort(_ id: ConnectionID) { loop.abort(id) }
 
+    func recordRequest(on id: ConnectionID, isHolder: Bool) {
+        // A proxy can send the requests of several callers, so the connection keeps its owner.
+        loop.identify(id, as: .anonymous)
+        loop.setHolder(id, isHolder)
+    }
+
     func isPrivate(_ id: ConnectionID) -> Bool { loop.isPrivate(id) }
 
     func address(of id: ConnectionID) -> String { loop.remoteAddress(of: id) }

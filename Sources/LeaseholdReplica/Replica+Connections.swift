@@ -74,9 +74,13 @@ extension Replica {
     }
 
     /// Reports received bytes: all that have arrived on a connection and were not consumed before.
+    /// - Parameter isAbandoned: Whether the other side has already closed the connection.
     /// - Returns: How many bytes were consumed. The rest is the beginning of a frame. Report it again with the bytes
     ///   that follow.
-    package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: TimeReading) -> Int {
+    package mutating func received(
+        _ connection: ConnectionID, _ bytes: RawSpan, isAbandoned: Bool = false, now: TimeReading
+    ) -> Int {
+        if isAbandoned { sessions.update(connection) { $0.isAbandoned = true } }
         if bytes.byteCount >= PeerLink.bulkBytes { acknowledgeBulkData(on: connection, now: now.monotonic) }
         var consumed = 0
         while let session = sessions[connection] {

@@ -98,9 +98,9 @@ package enum ReplicaLimits {
     /// after it.
     package static let commandBytes = 64 + Limits.claimsPerRenewal * (12 + Limits.nameBytes + Limits.identityBytes)
     /// Routine renewals wait for others until the last entry with renewals is this old.
-    package static let renewalInterval: Nanoseconds = .milliseconds(10)
+    package static let renewalInterval: Nanoseconds = .milliseconds(50)
     /// They stop waiting if no other arrives for this long. Their clients may send the next only after the answer.
-    package static let renewalGap: Nanoseconds = .milliseconds(2)
+    package static let renewalGap: Nanoseconds = .milliseconds(15)
     /// The size of an entry that combines several renewals, in bytes.
     package static let renewalEntryBytes = 256 << 10
     /// How often the log time is recorded while only jobs and records depend on it.

@@ -124,6 +124,8 @@ final class GatewayHarness: GatewayDriver {
 
     func report(_ trouble: ClientTrouble) {}
 
+    func recordRequest(on id: ConnectionID, isHolder: Bool) {}
+
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         let bytes = Array((secret + repeatElement(0, count: 32)).prefix(32))
         guard let hash = CredentialHash(bytes.span.bytes) else { throw .unauthenticated("no hash") }

@@ -7,14 +7,14 @@ import XCTest
 
 /// When renewals wait for others.
 final class RenewalBatchTests: XCTestCase {
-    /// A leader with 20 leases of 10 s. It has just renewed the first one.
+    /// A leader with 60 leases of 10 s. It has just renewed the first one.
     private struct Scene {
         var node: SingleNode
         private(set) var claims: [ClaimID] = []
 
         init(ageInMilliseconds age: Int = 3_000) throws {
             node = try SingleNode()
-            for number in 1...20 as ClosedRange<UInt64> {
+            for number in 1...60 as ClosedRange<UInt64> {
                 let outcome = try node.acquire("jobs/\(number)", sequence: number)?.outcome().0
                 if case .acquired(let claim, _)? = outcome { claims.append(claim) }
             }
@@ -38,20 +38,20 @@ final class RenewalBatchTests: XCTestCase {
         }
     }
 
-    func testRoutineRenewalsShareAnEntryForTenMilliseconds() throws {
+    func testRoutineRenewalsShareAnEntryForFiftyMilliseconds() throws {
         var scene = try Scene()
         let before = scene.node.replica.appliedIndex
-        let answered = try (1...10).map { try scene.step(renewing: $0) }
-        XCTAssertEqual(answered, [0, 0, 0, 0, 0, 0, 0, 0, 0, 10])
+        let answered = try (1...50).map { try scene.step(renewing: $0) }
+        XCTAssertEqual(answered, Array(repeating: 0, count: 49) + [50])
         XCTAssertEqual(scene.node.replica.appliedIndex, before.next)
     }
 
     func testWaitEndsWhenNoFurtherRenewalArrives() throws {
         var scene = try Scene()
         XCTAssertEqual(try scene.step(renewing: 1), 0)
-        XCTAssertEqual(scene.node.replica.deadline, scene.node.now.monotonic + .milliseconds(2))
-        let answered = try [scene.step(), scene.step()]
-        XCTAssertEqual(answered, [0, 1])
+        XCTAssertEqual(scene.node.replica.deadline, scene.node.now.monotonic + .milliseconds(15))
+        let answered = try (1...15).map { _ in try scene.step() }
+        XCTAssertEqual(answered, Array(repeating: 0, count: 14) + [1])
     }
 
     func testFrequentOrLateRenewalDoesNotWait() {
@@ -70,7 +70,7 @@ final class RenewalBatchTests: XCTestCase {
     func testReleaseDoesNotOvertakeAWaitingRenewal() throws {
         var scene = try Scene()
         XCTAssertEqual(try scene.step(renewing: 1), 0)
-        let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(21))
+        let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(61))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: scene.node.replica.appliedLogTime)
         let release = Command(header, .release(ClaimReference(id: scene.claims[1])))

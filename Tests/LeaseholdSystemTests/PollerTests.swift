@@ -7,7 +7,7 @@ import XCTest
 /// What the event loop expects of both backends.
 final class PollerTests: XCTestCase {
     private func readyData(of poller: borrowing Poller) throws -> [UInt64] {
-        try (0..<poller.wait(atMost: .zero)).map { poller.event($0).data }
+        try (0..<poller.wait(atMost: .zero).count).map { poller.event($0).data }
     }
 
     private func signaledWakeUp() throws -> WakeUp {
@@ -40,12 +40,27 @@ final class PollerTests: XCTestCase {
         withExtendedLifetime(successor) { assertEmpty(ready) }
     }
 
+    func testManyHoldersLeaveNewcomersASmallPartOfEachWait() throws {
+        CurrentProcess.raiseDescriptorLimit()
+        var poller = try Poller()
+        let wakeUps = try (0..<300).map { _ in try signaledWakeUp() }
+        for (index, wakeUp) in wakeUps.enumerated() {
+            try poller.add(
+                wakeUp.number, .readable, data: index < 150 ? 0 : 1, priority: index < 150 ? .newcomer : .holder)
+        }
+        XCTAssertEqual(try readyData(of: poller), Array(repeating: 1, count: 128) + Array(repeating: 0, count: 16))
+        let batch = try poller.wait(atMost: .zero)
+        withExtendedLifetime(wakeUps) {
+            XCTAssertEqual([batch.firstDelayedHolder, batch.firstDelayedNewcomer], [0, 128])
+        }
+    }
+
     func testReadyDescriptorsTakeTurnsBehindThoseOfNormalPriority() throws {
         CurrentProcess.raiseDescriptorLimit()
         var poller = try Poller()
         let wakeUps = try (0...300).map { _ in try signaledWakeUp() }
         for (index, wakeUp) in wakeUps.enumerated() {
-            try poller.add(wakeUp.number, .readable, data: UInt64(index), priority: index == 300 ? .normal : .low)
+            try poller.add(wakeUp.number, .readable, data: UInt64(index), priority: index == 300 ? .normal : .newcomer)
         }
         let turns = try [readyData(of: poller), readyData(of: poller)]
         XCTAssertEqual(turns.map(\.first), [300, 300])

@@ -27,7 +27,7 @@ final class SharedConnectionsTests: XCTestCase {
     }
 
     func testOwnersTakeTurnsAndSoDoTheirConnections() {
-        var turns = ReadTurns()
+        var turns = ConnectionTurns()
         for _ in 0..<2 {
             for (slot, owner) in [1, 1, 1, 2, 3, 2].enumerated() {
                 turns.append(ConnectionID(slot: slot, generation: 1), of: FairShare.Owner(number: UInt64(owner)))

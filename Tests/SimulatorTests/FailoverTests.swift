@@ -56,17 +56,19 @@ final class FailoverTests: XCTestCase {
     func testReadyConnectionsTakeTurnsWithTheListener() {
         let ids = (0..<5).map { ConnectionID(slot: $0, generation: 1) }
         var ready = ReadyConnections()
-        ready.append(.received(ids[0], [1])) { _ in true }
-        for id in ids[1...3] { ready.append(.accepted(id, .client, as: .anonymous)) { _ in true } }
-        ready.append(.received(ids[4], [1])) { _ in true }
-        ready.append(.closed(ids[0])) { _ in true }
-        XCTAssertEqual(ready.poll(maxEvents: 2, maxAccepts: 2).map(\.count), [2, 1, 1])
+        var plan = ProcessorPlan()
+        // A turn has room for two newcomers, and accepts one.
+        plan.clientWeight = 128
+        let accepted = ids[1...2].map { ProcessInput.accepted($0, .client, as: .anonymous) }
+        for input in [.received(ids[0], [1])] + accepted + [.received(ids[4], [1]), .closed(ids[0])] {
+            ready.append(input, now: .zero) { _ in .newcomer }
+        }
+        XCTAssertEqual(ready.poll(plan, now: .zero).map(\.count), [2, 1])
         XCTAssertEqual(ready.backlogCount, 1)
-        guard case .received(ids[4], _)? = ready.poll(maxEvents: 1, maxAccepts: 2).first?.first else {
+        guard case .received(ids[4], _)? = ready.poll(plan, now: .zero).first?.first else {
             XCTFail("the listener has overtaken a connection")
             return
         }
-        XCTAssertEqual(ready.poll(maxEvents: 2, maxAccepts: 2).count, 1)
         XCTAssertTrue(ready.isEmpty)
     }
 

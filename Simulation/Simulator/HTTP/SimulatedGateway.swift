@@ -226,6 +226,8 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
 
     func report(_ trouble: ClientTrouble) {}
 
+    func recordRequest(on id: ConnectionID, isHolder: Bool) {}
+
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         throw .unauthenticated("not simulated")
     }

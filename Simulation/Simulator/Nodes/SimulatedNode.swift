@@ -310,7 +310,9 @@ package final class SimulatedNode: SimulatedProcess {
         else { return }
         if earlier.isEmpty { receiveFlood(before: bytes, now, world) }
         let waiting = earlier.isEmpty ? bytes : earlier + bytes
-        let consumed = unsafe running?.replica.received(connection, waiting.span.bytes, now: now) ?? 0
+        let isAbandoned = world.network.endpoint(of: processIndex, connection) == nil
+        let consumed =
+            unsafe running?.replica.received(connection, waiting.span.bytes, isAbandoned: isAbandoned, now: now) ?? 0
         unread[connection] = consumed < waiting.count ? Array(waiting[consumed...]) : []
     }
 

@@ -17,10 +17,7 @@ final class NodeProcessor {
     /// The processor time that both threads have used.
     var usedTime = Nanoseconds.zero
 
-    /// The server's limits: the connections that its poller reports at once, those that it accepts in a turn, and those
-    /// that wait for that in the kernel.
-    private static let maxEventsPerTurn = 256
-    private static let maxAcceptsPerTurn = 64
+    /// The connections that wait in the kernel until the server accepts them.
     private static let maxBacklog = 4_096
 
     init(_ plan: ProcessorPlan, of node: SimulatedNode, appliedIndex: LogIndex, _ world: World) {
@@ -36,11 +33,12 @@ final class NodeProcessor {
 
     /// Replaces the input that has arrived with the input that the replica gets in this turn.
     func poll(_ inputs: inout [ProcessInput], _ world: World) {
-        for input in inputs { ready.append(input, isClient: clients.contains) }
+        let now = node.reading(at: world.now).monotonic
+        for input in inputs { ready.append(input, now: now, priority: priority) }
         inputs.removeAll(keepingCapacity: true)
         handshakes?.handleFinishedSteps(into: &inputs, world)
-        let polled = ready.poll(
-            maxEvents: plan.scaled(Self.maxEventsPerTurn), maxAccepts: plan.scaled(Self.maxAcceptsPerTurn))
+        let polled = ready.poll(plan, now: now)
+        node.running?.replica.holders.isBehindWithRenewals = ready.overload.isBehindWithRenewals(now: now)
         for arrived in polled {
             var hasRead = false
             for input in arrived {
@@ -48,6 +46,11 @@ final class NodeProcessor {
                 if handshakes?.intercept(input, world) != true { inputs.append(input) }
             }
         }
+    }
+
+    private func priority(of connection: ConnectionID) -> ReadyConnections.Priority {
+        guard clients.contains(connection) else { return .normal }
+        return node.running?.inPlace { $0.holders.includes(connection) } == true ? .holder : .newcomer
     }
 
     // MARK: Costs

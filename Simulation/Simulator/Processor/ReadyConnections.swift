@@ -1,45 +1,62 @@
 import LeaseholdBase
 import LeaseholdReplica
 
-/// Input that waits for a busy node. As with epoll, connections take turns in the order in which they became ready. New
-/// clients wait in the backlog of their listener, which takes turns like one connection. Each turn serves all peers.
+/// Input that waits for a busy node. As with epoll, the connections of each priority take turns in the order in which they
+/// became ready. New clients wait in the backlog of their listener, which takes turns like the connection of a newcomer.
 struct ReadyConnections {
+    enum Priority { case normal, holder, newcomer }
+
     /// The input that belongs to no connection, nothing for the listener, and then the input of each slot.
     private var inputs: [[ProcessInput]] = [[], []]
-    /// Indices in `inputs` of the ready peers and the like, of the ready clients, and of those not accepted yet.
-    private var others = Deque<Int>()
-    private var order = Deque<Int>()
+    /// Indices in `inputs` of what is ready, and of the clients that are not accepted yet.
+    private var normal = Deque<Int>()
+    private var holders = Deque<(index: Int, since: MonotonicTime)>()
+    private var newcomers = Deque<Int>()
     private var backlog = Deque<Int>()
+    private(set) var overload = OverloadDetector()
 
     private static let listenerIndex = 1
+    /// The server's limit.
+    private static let maxAcceptsPerTurn = 64
 
-    var isEmpty: Bool { others.isEmpty && order.isEmpty }
+    var isEmpty: Bool { normal.isEmpty && holders.isEmpty && newcomers.isEmpty }
     var backlogCount: Int { backlog.count }
 
-    mutating func append(_ input: ProcessInput, isClient: (ConnectionID) -> Bool) {
+    mutating func append(_ input: ProcessInput, now: MonotonicTime, priority: (ConnectionID) -> Priority) {
         let index = input.connection.map { Self.listenerIndex + 1 + $0.slot } ?? 0
         while inputs.count <= index { inputs.append([]) }
         inputs[index].append(input)
         guard inputs[index].count == 1 else { return }
-        guard case .accepted(_, .client, _) = input else {
-            return input.connection.map(isClient) == true ? order.append(index) : others.append(index)
+        if case .accepted(_, .client, _) = input {
+            if backlog.isEmpty { newcomers.append(Self.listenerIndex) }
+            return backlog.append(index)
         }
-        if backlog.isEmpty { order.append(Self.listenerIndex) }
-        backlog.append(index)
+        switch input.connection.map(priority) ?? .normal {
+        case .normal: normal.append(index)
+        case .holder: holders.append((index, now))
+        case .newcomer: newcomers.append(index)
+        }
     }
 
     /// Removes the input of one turn, and returns it by connection.
-    mutating func poll(maxEvents: Int, maxAccepts: Int) -> [[ProcessInput]] {
+    mutating func poll(_ plan: ProcessorPlan, now: MonotonicTime) -> [[ProcessInput]] {
         var polled: [Int] = []
-        while let index = others.popFirst() { polled.append(index) }
-        for _ in 0..<min(maxEvents, order.count) {
-            guard let index = order.popFirst() else { break }
+        while let index = normal.popFirst() { polled.append(index) }
+        let holderCount = min(plan.scaled(HolderPriority.holdersPerTurn), holders.count)
+        let delayed = holderCount < holders.count ? holders.first : nil
+        overload.recordTurn(renewals: delayed.map { (now - $0.since, now) }, otherRequests: nil)
+        for _ in 0..<holderCount { if let holder = holders.popFirst() { polled.append(holder.index) } }
+        let newcomerCount = plan.scaled(HolderPriority.newcomersPerTurn(besideHolders: holderCount * plan.clientWeight))
+        for _ in 0..<min(newcomerCount, newcomers.count) {
+            guard let index = newcomers.popFirst() else { break }
             guard index == Self.listenerIndex else {
                 polled.append(index)
                 continue
             }
-            for _ in 0..<maxAccepts { if let accepted = backlog.popFirst() { polled.append(accepted) } }
-            if !backlog.isEmpty { order.append(index) }
+            for _ in 0..<plan.scaled(Self.maxAcceptsPerTurn) {
+                if let accepted = backlog.popFirst() { polled.append(accepted) }
+            }
+            if !backlog.isEmpty { newcomers.append(index) }
         }
         return polled.map { exchange(&inputs[$0], with: []) }
     }

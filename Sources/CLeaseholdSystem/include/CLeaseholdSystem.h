@@ -86,6 +86,8 @@ int32_t leasehold_connect_result(int32_t descriptor);
 int32_t leasehold_shutdown_writing(int32_t descriptor);
 // Returns 1 if the other side has closed the connection and everything that it has sent was received, else 0.
 int32_t leasehold_is_closed_by_peer(int32_t descriptor);
+// The milliseconds since data has last arrived on a TCP socket. 0 if the system does not say.
+uint32_t leasehold_input_age(int32_t descriptor);
 long leasehold_receive(int32_t descriptor, void *buffer, size_t count);
 long leasehold_send(int32_t descriptor, const void *buffer, size_t count);
 
@@ -95,7 +97,12 @@ typedef struct {
     uint32_t events;
 } leasehold_event;
 
-enum { leasehold_event_readable = 1, leasehold_event_writable = 2, leasehold_event_broken = 4 };
+enum {
+    leasehold_event_readable = 1,
+    leasehold_event_writable = 2,
+    leasehold_event_broken = 4,
+    leasehold_event_closed_by_peer = 8,
+};
 
 int32_t leasehold_poller_create(void);
 int32_t leasehold_poller_add(int32_t poller, int32_t descriptor, uint32_t interest, uint64_t data);

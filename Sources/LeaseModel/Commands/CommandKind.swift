@@ -19,6 +19,12 @@ package enum CommandKind: UInt8, Sendable, CaseIterable {
     case forgetJob = 16
     case holdQuarantine = 17
 
+    /// Reads the kind of an encoded command. Nil if it is unknown.
+    package init?(ofEncoded command: RawSpan) {
+        guard command.byteCount >= 2 else { return nil }
+        self.init(rawValue: command[1])
+    }
+
     /// Whether a ``RequestHeader`` precedes the operation.
     package var hasHeader: Bool { CommandTraits(self).deduplication != .never }
 }
@@ -106,7 +112,7 @@ package struct CommandTraits: Sendable {
     /// Looks up the traits of an encoded command. Nil if its kind is unknown.
     /// - Complexity: O(1).
     package init?(ofEncoded command: RawSpan) {
-        guard command.byteCount >= 2, let kind = CommandKind(rawValue: command[1]) else { return nil }
+        guard let kind = CommandKind(ofEncoded: command) else { return nil }
         if kind == .writeRecord, let view = try? CommandView(command) { self = view.traits } else { self.init(kind) }
     }
 

@@ -88,7 +88,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         package var advice: String {
             switch self {
             case .closed, .notListening: "check the addresses, and that the nodes are running"
-            case .silent: "check the addresses, the network and firewalls"
+            case .silent: "check the addresses, the network and firewalls, and whether the nodes are overloaded"
             case .unresolved: "correct the name or its DNS record"
             case .wrongPort:
                 "give the client port, 7401 by default, and not the HTTP or peer port: an endpoint is HOST[:PORT[:HTTP_PORT]]"

@@ -4,6 +4,7 @@ internal import LeaseholdGateway
 internal import LeaseholdReplica
 internal import LeaseholdServer
 internal import LeaseholdSystem
+internal import LeaseholdWire
 
 extension Subcommand {
     static let gateway = Subcommand(
@@ -57,9 +58,12 @@ extension Subcommand {
         } else {
             _ = try isUnprotected([endpoint], arguments)
         }
+        let overload = Monitor(OverloadDetector())
+        configuration.reportOverload = { current in overload.withLock { $0 = current } }
         configuration.writeMetrics = { [others = configuration.writeMetrics] page in
             others(&page)
-            FileWatchdog.writeMetrics(to: &page)
+            let problem = overload.withLock { $0.problem(at: "HTTP port", now: SystemClocks.monotonic) }
+            page.addProblems(FileWatchdog.problems + [problem].compactMap(\.self))
         }
         try StartWait.awaitAddresses(of: [endpoint], arguments)
         // A server waits for nodes that start later, also at the default endpoints.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdReports
@@ -93,6 +94,19 @@ package enum RoutedRequest: Sendable {
         case .kubernetes, .consul: false
         }
     }
+
+    /// What the request does with claims. Most writes of Kubernetes leases are renewals, and the nodes decide about the
+    /// others.
+    var claimEffect: CommandTraits.ClaimEffect {
+        switch self {
+        case .leasehold(_, .acquire, _), .consul(.createSession): .creates
+        case .leasehold(_, .renew, _), .consul(.session(.renew)), .kubernetes(.write): .renews
+        default: .other
+        }
+    }
+
+    /// Whether the request certainly does nothing but renew claims.
+    var onlyRenews: Bool { if case .kubernetes = self { false } else { claimEffect == .renews } }
 
     /// Whether the call needs ``CallContext/nonce``.
     package var needsNonce: Bool { if case .consul(.createSession) = self { true } else { false } }

@@ -34,6 +34,8 @@ struct GatewayConnection {
     var holdings = GatewayShares.Holdings()
     /// Whether the connection is in the queue of the gateway.
     var isQueued = false
+    /// Whether the client has closed the connection behind its input.
+    var isAbandoned = false
     /// Whether the connection ends after the next response, because its certificate will expire.
     var isRetired = false
     /// What holders of Kubernetes leases have written over this connection.

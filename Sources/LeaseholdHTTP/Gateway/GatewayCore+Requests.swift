@@ -1,3 +1,4 @@
+internal import LeaseModel
 package import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdReports
@@ -70,8 +71,10 @@ extension GatewayCore {
     // MARK: Requests
 
     /// Reports that a connection has new input.
-    package mutating func receive(_ id: ConnectionID, _ now: MonotonicTime) {
+    /// - Parameter isAbandoned: Whether the client has already closed the connection.
+    package mutating func receive(_ id: ConnectionID, isAbandoned: Bool = false, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
+        connections[id.slot].isAbandoned = isAbandoned
         if connections[id.slot].requestBeganAt == nil { connections[id.slot].requestBeganAt = now }
         enqueue(id)
     }
@@ -168,6 +171,10 @@ extension GatewayCore {
         let routed = try RoutedRequest(request.http, caller: connections[id.slot].address)
         connections[id.slot].client = client
         connections[id.slot].mayKnowCluster = connections[id.slot].interface == .leasehold && access != .anybody
+        if access != .anybody { try admit(routed, on: id, now) }
+        if connections[id.slot].isAbandoned, access == .withRights, routed.onlyRenews || request.http.method == .get {
+            throw HTTPError(.requestTimeout, "nothing was done: the client has closed its side of the connection")
+        }
         switch routed {
         case .leasehold(.ready, _, _):
             if let error = readinessError(now: now) { throw error }
@@ -176,6 +183,21 @@ extension GatewayCore {
         case .leasehold(_, .watch(let scope, let position, let showsContent), _):
             try beginStream(scope, after: position, showsContent: showsContent, request.http, id, now)
         default: try beginCall(routed, request.http, id, now)
+        }
+    }
+
+    /// Applies the ``HolderPriority`` to a request.
+    private mutating func admit(_ request: RoutedRequest, on id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
+        let owner = connections[id.slot].owner.account(for: .work)
+        let effect = request.claimEffect
+        if effect == .renews {
+            holders.recordRenewal(of: owner, on: id, now: now)
+        } else {
+            holders.recordOtherRequest(on: id, now: now)
+        }
+        driver.recordRequest(on: id, isHolder: holders.includes(id))
+        if effect == .creates, !holders.admitsNewClaim(of: owner) {
+            throw HTTPError(.overloaded, "nothing was done: \(HolderPriority.refusalMessage)")
         }
     }
 

@@ -3,9 +3,9 @@ internal import LeaseholdWire
 
 /// How callers share the thread, the connections and the memory.
 ///
-/// Connections with input wait in one queue. A turn serves them in their order, and skips those whose owner has used its
-/// share of the turn. Owners that got nothing go first in the next turn. So the delay of a request depends on the number
-/// of other owners, not on their connections or on what they send.
+/// The owners of connections with input take turns, until each has used its share of the turn. Owners that got nothing go
+/// first in the next turn. So the delay of a request depends on the number of other owners, not on their connections or on
+/// what they send. Each owner spends its share on the connections of holders first.
 extension GatewayCore {
     // MARK: The queue
 
@@ -13,7 +13,7 @@ extension GatewayCore {
     mutating func enqueue(_ id: ConnectionID) {
         guard isCurrent(id), !connections[id.slot].isQueued, hasStep(id) else { return }
         connections[id.slot].isQueued = true
-        queue.append(id)
+        queue.arrivals.append(id)
     }
 
     private func hasStep(_ id: ConnectionID) -> Bool {
@@ -34,33 +34,59 @@ extension GatewayCore {
         shares.admits(HTTPLimits.workPerStep, of: .work, for: connections[id.slot].owner) && !isBlocked(id)
     }
 
-    /// Continues the connections in the queue. Those that get no step stay at its front, and those whose owner got none
-    /// are the first among them.
-    /// - Complexity: O(queued connections), plus the work of a turn.
+    /// Continues the connections in the queue, as far as the work of a turn allows.
     mutating func serveQueue(_ now: MonotonicTime) {
         shares.beginTurn()
-        var skipped: [ConnectionID] = []
-        for id in exchange(&queue, with: []) where isCurrent(id) {
-            guard mayContinue(id) else {
-                skipped.append(id)
-                continue
+        queue.retryBlocked()
+        while let id = queue.arrivals.popFirst() {
+            guard isCurrent(id) else { continue }
+            if isBlocked(id) {
+                queue.blocked.append(id)
+            } else {
+                queue[lane(of: id)].append(id, of: connections[id.slot].owner.account(for: .work))
             }
-            connections[id.slot].isQueued = false
-            continueRequests(of: id, now)
         }
-        guard !skipped.isEmpty else { return }
-        let wasServed = { [shares, connections] (id: ConnectionID) in shares.hasWorked(for: connections[id.slot].owner)
+        // Health probes are strangers. Only callers still get a step when the work of the turn is used up.
+        serve(.strangers, now)
+        // Large renewals could use up an owner's share in every turn.
+        queue.turnCount += 1
+        if queue.turnCount.isMultiple(of: 8) { serve(.others, now) }
+        serve(.holders, now)
+        serve(.others, now)
+    }
+
+    private func lane(of id: ConnectionID) -> GatewayQueue.Lane {
+        if case .stranger = connections[id.slot].owner { return .strangers }
+        return holders.includes(id) ? .holders : .others
+    }
+
+    private mutating func serve(_ lane: GatewayQueue.Lane, _ now: MonotonicTime) {
+        defer { queue[lane].resumeOwners() }
+        while let id = queue[lane].first {
+            if !isCurrent(id) {
+                queue[lane].popFirst()
+            } else if isBlocked(id) {
+                queue[lane].popFirst()
+                queue.blocked.append(id)
+            } else if mayContinue(id) {
+                queue[lane].popFirst()
+                connections[id.slot].isQueued = false
+                continueRequests(of: id, now)
+            } else if shares.hasWorked(for: connections[id.slot].owner) {
+                queue[lane].pauseFirstOwner()
+            } else {
+                return
+            }
         }
-        queue = skipped.filter { !wasServed($0) } + skipped.filter(wasServed) + queue
     }
 
     /// Looks for an owner with many connections in the queue. One that is found twice in a row is named in a notice.
-    /// - Complexity: O(queued connections)
+    /// - Complexity: O(connections)
     mutating func findFlood(_ now: MonotonicTime) {
         let previous = flood.suspect.take()
-        guard queue.count >= Flood.minConnections else { return }
-        let waiting = queue.filter(isCurrent).map {
-            (slot: $0.slot, owner: connections[$0.slot].owner.account(for: .work))
+        guard !queue.isEmpty else { return }
+        let waiting = connections.indices.filter { connections[$0].isQueued }.map {
+            (slot: $0, owner: connections[$0].owner.account(for: .work))
         }
         var counts = FairShare(capacity: waiting.count)
         for entry in waiting { counts.take(1, for: entry.owner) }

@@ -37,7 +37,9 @@ package struct GatewayCore {
     /// Indices of clients that can be used again.
     var freeClients: [Int] = []
     /// The connections that have requests to continue, each once. Some may have ended.
-    var queue: [ConnectionID] = []
+    var queue = GatewayQueue()
+    /// The connections that are served first. The driver says whether it keeps up with them.
+    package var holders = HolderPriority()
     var flood = Flood()
     /// The bytes of one response.
     var output: [UInt8] = []
@@ -75,7 +77,7 @@ package struct GatewayCore {
 
     /// When the next turn is due.
     package var deadline: MonotonicTime {
-        if queue.contains(where: { !isBlocked($0) }) { return .zero }
+        if queue.canContinue(isBlocked: isBlocked) { return .zero }
         let timers = connectionCount > 0 || identities.count > 0 ? min(nextCheck, nextTimer) : .never
         return min(timers, probeDeadline, leaderLossDeadline)
     }

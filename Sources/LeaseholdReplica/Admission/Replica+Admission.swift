@@ -22,6 +22,15 @@ extension Replica {
         return ticket
     }
 
+    /// Refuses a request for a new claim, and returns false, while this node is behind with renewals.
+    mutating func admitNewClaim(_ requester: Requester, as identity: RawSpan) -> Bool {
+        if holders.admitsNewClaim(of: admission.owner(identity)) { return true }
+        let refusal = Refusal(
+            .overloaded, retryAfter: HolderPriority.retryDelay, message: HolderPriority.refusalMessage)
+        refuseRequest(requester, with: refusal)
+        return false
+    }
+
     /// Names the identity that is throttled most, at a limited rate.
     mutating func logThrottledIdentity(now: TimeReading) {
         if let line = admission.throttled.takeLogLine(now: now.monotonic) { log(.warning, "throttled", line) }

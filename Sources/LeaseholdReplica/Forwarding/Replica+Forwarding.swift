@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
@@ -130,6 +131,8 @@ extension Replica {
             output.hit(.forwardedRequestRefused)
             return respondNotLeader(to: requester)
         }
+        let createsClaim = request.operation?.claimEffect(request.body) == .creates
+        if createsClaim, !admitNewClaim(requester, as: request.identity) { return }
         performRequest(
             request.operation, request.body, requester, as: request.identity, by: request.credential, now: now)
     }

@@ -1,7 +1,7 @@
 package import LeaseholdBase
 package import LeaseholdReplica
 package import LeaseholdSystem
-internal import LeaseholdWire
+package import LeaseholdWire
 
 /// Reports work on files that hangs, whichever thread of this process does it.
 package enum FileWatchdog {
@@ -27,7 +27,7 @@ package enum FileWatchdog {
         return try work()
     }
 
-    static var problems: [Problem] { detector.withLock { $0.problems } }
+    package static var problems: [Problem] { detector.withLock { $0.problems } }
 
     /// For a process without a running node: a gateway, or a node that starts.
     package static func writeMetrics(to page: inout MetricsPage) { page.addProblems(problems) }

@@ -30,6 +30,9 @@ package struct Server: ~Copyable {
     var refusalLog = RefusalLog()
     let takeRefusedClients: (@Sendable () -> RefusedClients)?
     let backupProblem: (@Sendable () -> Problem?)?
+    let readHTTPOverload: (@Sendable () -> OverloadDetector)?
+    /// What it has returned within the last second.
+    var httpOverload = OverloadDetector()
     var audit: AuditWriter?
     private let clusterReceiver: (@Sendable (ClusterID) -> Void)?
     /// The ID that was last passed to ``clusterReceiver``.
@@ -89,6 +92,7 @@ package struct Server: ~Copyable {
         metricsReceiver = configuration.publishMetrics
         takeRefusedClients = configuration.takeRefusedClients
         backupProblem = configuration.backupProblem
+        readHTTPOverload = configuration.readHTTPOverload
         self.files = files
         signalPolicy = SignalPolicy(hasTerminal: SignalPolicy.dependsOnTerminal)
     }
@@ -246,6 +250,10 @@ package struct Server: ~Copyable {
             }
             // Read the clock after receiving the data, so that no timestamp is older than its event.
             let now = SystemClocks.now
+            // Claims from any port add to the work of this process.
+            replica.holders.isBehindWithRenewals =
+                loop.overload.isBehindWithRenewals(now: now.monotonic)
+                || httpOverload.isBehindWithRenewals(now: now.monotonic)
             for event in events { handleLoopEvent(event, now) }
             deliverDiskCompletions(now)
             if now.monotonic >= nextMetrics { reportRefusedClients(now) }

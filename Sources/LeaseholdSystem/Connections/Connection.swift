@@ -83,6 +83,8 @@ struct Connection: ~Copyable {
     var decryption = DecryptionState.idle
     /// Whether the next step of the handshake waits for its turn.
     var isHandshakeQueued = false
+    /// When the last step was handed to the handshake thread.
+    var handshakeQueuedAt = MonotonicTime.zero
     /// The step that the handshake thread has. In the meantime, ``tls`` is nil.
     var handshakeTicket: HandshakeScheduler.Ticket?
     /// Whether a step of the handshake was done.
@@ -105,6 +107,10 @@ struct Connection: ~Copyable {
     /// The first sweep since which no output could be written.
     var blockedSince = MonotonicTime.never
     var readTurn = ReadTurn.none
+    /// Whether the connection is read before those of newcomers.
+    var isHolder = false
+    /// Whether the other side has closed the connection behind the data that is being read.
+    var isClosedByPeer = false
     /// Whether the first bytes may still show that the other side speaks another protocol.
     var expectsFirstBytes = false
 
@@ -163,6 +169,8 @@ struct Connection: ~Copyable {
         (handshakeTicket, handshakeCost, isPending, awaitsIdentity) = (nil, .zero, false, false)
         (owner, identity, chargedBytes, wasUsed, blockedSince, readTurn) = (nil, nil, 0, false, .never, .none)
         expectsFirstBytes = false
+        isHolder = false
+        isClosedByPeer = false
         input.removeAll(keeping: Connection.retainedCapacity)
         output.removeAll(keeping: Connection.retainedCapacity)
     }

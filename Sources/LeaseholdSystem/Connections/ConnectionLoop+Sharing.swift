@@ -1,3 +1,4 @@
+internal import CLeaseholdSystem
 package import LeaseholdBase
 
 /// What the connections of clients share: memory for buffers, and the bytes that one turn reads.
@@ -6,7 +7,7 @@ package import LeaseholdBase
 struct SharedResources {
     /// The memory of buffers beyond ``Connection/retainedCapacity``, in bytes.
     var buffers = FairShare(capacity: 128 << 20)
-    var readTurns = ReadTurns()
+    var readTurns = ConnectionTurns()
     let hash: SeededHash
     var nextSweep = MonotonicTime.never
     var evictionCount = 0
@@ -38,6 +39,7 @@ extension ConnectionLoop {
     package mutating func identify(_ id: ConnectionID, as identity: Identity) {
         guard let slot = table.slot(of: id), table[slot].awaitsIdentity else { return }
         table[slot].awaitsIdentity = false
+        if table[slot].owner != nil { overload.recordIdentifiedCaller() }
         endHandshake(slot, hasFailed: false)
         assign(slot, to: identity)
     }
@@ -53,6 +55,26 @@ extension ConnectionLoop {
     }
 
     // MARK: Reading
+
+    /// Sets whether a connection of a shared listener is read before those of newcomers.
+    package mutating func setHolder(_ id: ConnectionID, _ isHolder: Bool) {
+        guard let slot = table.slot(of: id), table[slot].owner != nil, table[slot].isHolder != isHolder else { return }
+        poller.remove(table[slot].descriptor, priority: priority(of: slot))
+        table[slot].isHolder = isHolder
+        if let error = registerInterest(slot) { deferClosed(slot, .failed(error)) }
+    }
+
+    /// Whether the other side is known to have closed a connection whose input is still being read.
+    package func isClosedByPeer(_ id: ConnectionID) -> Bool {
+        table.slot(of: id).map { table[$0].isClosedByPeer } ?? false
+    }
+
+    /// Asks the kernel how long the input of an event has waited. The event of a listener has none.
+    func sampleDelay(ofEvent index: Int) -> OverloadDetector.Sample {
+        let slot = table.slot(of: ConnectionID(poller.event(index).data))
+        let age = slot.map { leasehold_input_age(table[$0].descriptor) } ?? 0
+        return (.milliseconds(Int64(age)), SystemClocks.monotonic)
+    }
 
     /// Lets a readable connection wait for its turn.
     mutating func queueRead(_ slot: Int, of owner: FairShare.Owner) {

@@ -167,6 +167,7 @@ extension ConnectionLoop {
         if let handshakes, let session = table[slot].tls.take() {
             let step = HandshakeThread.Step(
                 connection: id, descriptor: table[slot].descriptor, session: session, source: table[slot].source)
+            table[slot].handshakeQueuedAt = SystemClocks.monotonic
             table[slot].handshakeTicket = handshakes.thread.submit(step, hasBegun: hasBegun, to: handshakes.inbox)
         } else {
             handshakeQueue.append(id, hasBegun: hasBegun)
@@ -203,6 +204,7 @@ extension ConnectionLoop {
         _ slot: Int, _ session: TLSSession, _ outcome: TLSSession.Handshake, _ events: inout [LoopEvent]
     ) {
         table[slot].isHandshakeQueued = false
+        if !table[slot].hasBegunHandshake, table[slot].owner != nil { overload.recordBegunHandshake() }
         table[slot].hasBegunHandshake = true
         switch outcome {
         case .needsInput:

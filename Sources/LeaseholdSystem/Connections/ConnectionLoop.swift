@@ -64,6 +64,8 @@ package struct ConnectionLoop: ~Copyable {
 
     /// The number of connections that were rejected because of a connection limit.
     package internal(set) var rejectedConnections = 0
+    /// Whether the loop keeps up with the clients of its shared listeners.
+    package var overload = OverloadDetector()
     /// The last lookup that has failed or is overdue. Nil if that name has resolved since.
     package internal(set) var lastResolutionError: ResolutionError?
     /// The time limit for establishing an outgoing connection.
@@ -89,7 +91,7 @@ package struct ConnectionLoop: ~Copyable {
         var closing = DeadlineHeap()
 
         /// A heartbeat or a completed sync that waits behind thousands of clients can cause an election.
-        var priority: Poller.Priority { isShared ? .low : .normal }
+        var priority: Poller.Priority { isShared ? .newcomer : .normal }
     }
 
     /// Poller data of events that do not belong to a connection.
@@ -196,7 +198,10 @@ package struct ConnectionLoop: ~Copyable {
         if shared.isOverBudget { enforceBufferBudget() }
         table.recycleReportedSlots()
         events.removeAll(keepingCapacity: true)
-        let count = try poller.wait(atMost: timeout(until: deadline))
+        let batch = try poller.wait(atMost: timeout(until: deadline))
+        overload.recordTurn(
+            renewals: batch.firstDelayedHolder.map { sampleDelay(ofEvent: $0) },
+            otherRequests: batch.firstDelayedNewcomer.map { sampleDelay(ofEvent: $0) })
         // Data that is decrypted in this turn is handled before the end of its connection, so further data waits.
         var decryptions: [ConnectionID] = []
         if !scheduledDecryptions.isEmpty { swap(&decryptions, &scheduledDecryptions) }
@@ -204,7 +209,7 @@ package struct ConnectionLoop: ~Copyable {
         swap(&events, &deferredEvents)
         if nextLifetimeCheck != .never { checkLifetimes(&events) }
         var earlierSockets: [Int] = []
-        for index in 0..<count {
+        for index in 0..<batch.count {
             let (data, readiness) = poller.event(index)
             let id = ConnectionID(data)
             if id.generation != 0 {
@@ -253,6 +258,7 @@ package struct ConnectionLoop: ~Copyable {
         case .open:
             if readiness.contains(.writable) { handleWritable(slot) }
             if readiness.contains(.readable) {
+                table[slot].isClosedByPeer = readiness.contains(.closedByPeer)
                 if let owner = table[slot].owner { return queueRead(slot, of: owner) }
                 receive(slot, atMost: Connection.maxReadSize, &events)
             } else if readiness.contains(.broken) {
@@ -339,8 +345,9 @@ package struct ConnectionLoop: ~Copyable {
 
     // MARK: Registration and release
 
-    private func priority(of slot: Int) -> Poller.Priority {
-        table[slot].listener < 0 ? .normal : listeners[table[slot].listener].priority
+    func priority(of slot: Int) -> Poller.Priority {
+        if table[slot].isHolder { return .holder }
+        return table[slot].listener < 0 ? .normal : listeners[table[slot].listener].priority
     }
 
     mutating func registerInterest(_ slot: Int) -> SystemError? {
@@ -377,6 +384,9 @@ package struct ConnectionLoop: ~Copyable {
         }
         deadlines.remove(slot)
         if let ticket = table[slot].handshakeTicket { handshakes?.thread.cancel(ticket) }
+        if table[slot].isHandshakeQueued, table[slot].owner != nil {
+            overload.recordUnservedHandshake(queuedAt: table[slot].handshakeQueuedAt, now: SystemClocks.monotonic)
+        }
         endHandshake(slot, hasFailed: true)
         setCharge(slot, 0)
         closeEarlierSocket(slot)

@@ -7,6 +7,8 @@ struct Readiness: OptionSet, Hashable, Sendable {
     static var writable: Readiness { Readiness(rawValue: UInt32(leasehold_event_writable)) }
     /// The descriptor has failed or is closed in both directions. Always reported.
     static var broken: Readiness { Readiness(rawValue: UInt32(leasehold_event_broken)) }
+    /// The other side will send nothing after the data that is readable. Only epoll reports this.
+    static var closedByPeer: Readiness { Readiness(rawValue: UInt32(leasehold_event_closed_by_peer)) }
 }
 
 /// Waits for descriptors to become ready (level-triggered: epoll, or poll in the portable backend).
@@ -14,20 +16,30 @@ struct Readiness: OptionSet, Hashable, Sendable {
 /// Each descriptor has a number that is returned with its events. Include a generation in it to recognize stale events
 /// of a descriptor that was closed and reused within the same turn.
 @safe struct Poller: ~Copyable {
-    /// Ready descriptors take turns only with those of the same priority. A wait reports up to 256 of each.
+    /// Ready descriptors take turns only with those of the same priority. A wait reports some of each, in this order.
     enum Priority {
         case normal
-        /// For descriptors that come in thousands. They are reported last, and never hide the others.
-        case low
+        /// Clients come in thousands, and must not hide the others. ``HolderPriority`` says how many a wait reports.
+        case holder, newcomer
+    }
+
+    /// What a wait has reported.
+    struct Batch {
+        var count = 0
+        /// The index of the first event of a priority, if the wait may have left further ones for later.
+        var firstDelayedHolder: Int?
+        var firstDelayedNewcomer: Int?
     }
 
     private let descriptor: FileDescriptor
-    /// A second epoll instance, which the first one watches. It is created when it is first needed.
-    private var lowPriority: FileDescriptor?
+    /// Further epoll instances, which the first one watches. They are created when they are first needed.
+    private var holders: FileDescriptor?
+    private var newcomers: FileDescriptor?
     private let events: UnsafeMutablePointer<leasehold_event>
     private static var maxEvents: Int { 256 }
-    /// The event data of the second instance. No other descriptor may be added with it.
-    private static var lowPriorityData: UInt64 { .max }
+    /// The event data of the further instances. No other descriptor may be added with it.
+    private static var holdersData: UInt64 { .max - 1 }
+    private static var newcomersData: UInt64 { .max }
 
     init() throws(SystemError) {
         descriptor = FileDescriptor(owning: try syscall(.epoll) { leasehold_poller_create() })
@@ -40,12 +52,18 @@ struct Readiness: OptionSet, Hashable, Sendable {
     mutating func add(_ number: Int32, _ interest: Readiness, data: UInt64, priority: Priority = .normal)
         throws(SystemError)
     {
-        if priority == .low, lowPriority == nil {
-            let created = FileDescriptor(owning: try syscall(.epoll) { leasehold_poller_create() })
-            try add(created.number, .readable, data: Self.lowPriorityData)
-            lowPriority = consume created
+        // Both at once, because descriptors may have run out when the first holder appears.
+        if priority != .normal, newcomers == nil {
+            holders = try addInstance(data: Self.holdersData)
+            newcomers = try addInstance(data: Self.newcomersData)
         }
         _ = try syscall(.epoll) { leasehold_poller_add(instance(for: priority), number, interest.rawValue, data) }
+    }
+
+    private mutating func addInstance(data: UInt64) throws(SystemError) -> FileDescriptor {
+        let created = FileDescriptor(owning: try syscall(.epoll) { leasehold_poller_create() })
+        try add(created.number, .readable, data: data)
+        return created
     }
 
     func change(_ number: Int32, _ interest: Readiness, data: UInt64, priority: Priority) throws(SystemError) {
@@ -57,27 +75,55 @@ struct Readiness: OptionSet, Hashable, Sendable {
     }
 
     private func instance(for priority: Priority) -> Int32 {
-        if priority == .normal { return descriptor.number }
-        switch lowPriority {
+        switch priority {
+        case .normal: descriptor.number
+        case .holder: Self.number(of: holders)
+        case .newcomer: Self.number(of: newcomers)
+        }
+    }
+
+    private static func number(of instance: borrowing FileDescriptor?) -> Int32 {
+        switch instance {
         case .some(let instance): return instance.number
         case .none: return -1
         }
     }
 
-    /// Waits for events or a timeout. Nil means no timeout. Returns the number of events.
-    func wait(atMost timeout: Nanoseconds?) throws(SystemError) -> Int {
-        let count = try collectEvents(of: .normal, at: 0, timeout: timeout)
-        guard let index = (0..<count).first(where: { event($0).data == Self.lowPriorityData }) else { return count }
-        let normalCount = count - 1
-        unsafe (events + index).update(from: events + index + 1, count: normalCount - index)
-        return try normalCount + collectEvents(of: .low, at: normalCount, timeout: .zero)
+    /// Waits for events or a timeout. Nil means no timeout.
+    func wait(atMost timeout: Nanoseconds?) throws(SystemError) -> Batch {
+        var batch = Batch(count: try collectEvents(of: .normal, at: 0, atMost: Self.maxEvents, timeout: timeout))
+        let hasHolders = removeEvent(Self.holdersData, from: &batch)
+        let hasNewcomers = removeEvent(Self.newcomersData, from: &batch)
+        var holderCount = 0
+        if hasHolders {
+            holderCount = try collectEvents(of: .holder, at: batch.count, atMost: HolderPriority.holdersPerTurn)
+            if holderCount == HolderPriority.holdersPerTurn { batch.firstDelayedHolder = batch.count }
+            batch.count += holderCount
+        }
+        if hasNewcomers {
+            let limit = HolderPriority.newcomersPerTurn(besideHolders: holderCount)
+            let count = try collectEvents(of: .newcomer, at: batch.count, atMost: limit)
+            if count == limit { batch.firstDelayedNewcomer = batch.count }
+            batch.count += count
+        }
+        return batch
     }
 
-    private func collectEvents(of priority: Priority, at offset: Int, timeout: Nanoseconds?) throws(SystemError) -> Int
-    {
+    /// Returns false if the batch has no such event.
+    private func removeEvent(_ data: UInt64, from batch: inout Batch) -> Bool {
+        guard let index = (0..<batch.count).first(where: { event($0).data == data }) else { return false }
+        batch.count -= 1
+        unsafe (events + index).update(from: events + index + 1, count: batch.count - index)
+        return true
+    }
+
+    private func collectEvents(
+        of priority: Priority, at offset: Int, atMost count: Int, timeout: Nanoseconds? = .zero
+    ) throws(SystemError) -> Int {
+        precondition(offset + count <= 2 * Self.maxEvents, "the events must fit")
         let limit = timeout.map { max($0.rawValue, 0) } ?? -1
         let result = unsafe leasehold_poller_wait(
-            instance(for: priority), events + offset, Int32(Self.maxEvents), limit)
+            instance(for: priority), events + offset, Int32(count), limit)
         if result >= 0 { return Int(result) }
         let code = Errno(rawValue: -result)
         // A signal ends the wait early. Callers handle that like a timeout.

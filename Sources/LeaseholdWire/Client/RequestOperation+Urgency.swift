@@ -1,4 +1,4 @@
-internal import LeaseModel
+package import LeaseModel
 internal import LeaseholdBase
 
 extension RequestOperation {
@@ -17,6 +17,23 @@ extension RequestOperation {
         case .list, .status, .settings, .transfer, .changeMembers, .snapshot, .token, .history, .watch, .cancelWatch,
             .queue, .rights, .credentials, .readIndex, .checkIdentity, .jobs, .assignment, .initialize:
             return false
+        }
+    }
+
+    /// What a request does with claims. Nil unless it is a command.
+    package func claimEffect(_ body: RawSpan) -> CommandTraits.ClaimEffect? {
+        self == .command ? CommandTraits(ofEncoded: body)?.claimEffect : nil
+    }
+
+    /// Whether a node may drop a request whose caller has left: it only reads, or only renews. A holder relies on a
+    /// renewal only after the answer.
+    package func isUselessWithoutCaller(_ body: RawSpan) -> Bool {
+        switch self {
+        case .command: CommandKind(ofEncoded: body) == .renew
+        case .get, .list, .status, .settings, .token, .history, .watch, .queue, .rights, .credentials, .readIndex,
+            .checkIdentity, .jobs, .assignment, .records, .followClaims, .members:
+            true
+        case .transfer, .changeMembers, .snapshot, .cancelWatch, .initialize: false
         }
     }
 

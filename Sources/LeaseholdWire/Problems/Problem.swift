@@ -26,6 +26,7 @@ package enum ProblemCode: String, Sendable, CaseIterable {
     case certificateExpires = "certificate_expires"
     case clientExpires = "client_expires"
     case clientsRefused = "clients_refused"
+    case overloaded
     case auditFailed = "audit_failed"
     case backupFailed = "backup_failed"
     case restoreConflict = "restore_conflict"
@@ -84,6 +85,28 @@ package struct Problem: Hashable, Sendable, CustomStringConvertible {
         code = ProblemCode.allCases.first { $0.rawValue == name } ?? .other
         cause = try reader.longText(upTo: Self.maxCauseBytes)
         nextStep = try reader.shortText(upTo: 255)
+    }
+}
+
+extension OverloadDetector {
+    /// The problem of a lasting overload.
+    /// - Parameter port: Such as "HTTP port".
+    package func problem(at port: String, now: MonotonicTime) -> Problem? {
+        switch lastingOverload(now: now) {
+        case .renewals:
+            Problem(
+                .overloaded, "it lacks processor time for the renewals at its \(port), and refuses new claims",
+                next: "give it more processor time, or use longer TTLs or fewer clients")
+        case .handshakes:
+            Problem(
+                .overloaded, "it lacks processor time for the TLS handshakes at its \(port)",
+                next: "give it more processor time, or start clients more slowly, and restart no node meanwhile")
+        case .otherRequests:
+            Problem(
+                .overloaded, "it lacks processor time for the requests at its \(port), and serves holders first",
+                next: "give it more processor time, or find the clients that send so many")
+        case nil: nil
+        }
     }
 }
 

@@ -11,7 +11,7 @@ final class ForwardedRequestsTests: XCTestCase {
 
     private func request(expiresAt: UInt64 = 1_000, outlivesLeadership: Bool = false) -> ForwardedRequests.Request {
         ForwardedRequests.Request(
-            requester: client, route: route, sentAt: .zero, expiresAt: MonotonicTime(expiresAt), ticket: .free,
+            requester: client, route: route, expiresAt: MonotonicTime(expiresAt), ticket: .free,
             outlivesLeadership: outlivesLeadership)
     }
 

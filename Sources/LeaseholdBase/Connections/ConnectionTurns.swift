@@ -1,10 +1,8 @@
-internal import LeaseholdBase
-
-/// The connections that have data to read. Their owners take turns, and so do the connections of each owner.
+/// Connections that wait to be served. Their owners take turns, and so do the connections of each owner.
 ///
-/// An owner with thousands of connections gets as many reads as an owner with one. All operations take O(1), and allocate only
+/// An owner with thousands of connections gets as many turns as an owner with one. All operations take O(1), and allocate only
 /// when more connections wait than ever before.
-struct ReadTurns {
+package struct ConnectionTurns {
     private struct Node {
         var id: ConnectionID
         var next: Int?
@@ -14,11 +12,23 @@ struct ReadTurns {
     private var firstUnused: Int?
     private var lists: [FairShare.Owner: (first: Int, last: Int)] = [:]
     private var owners = Deque<FairShare.Owner>()
+    private var pausedOwners = Deque<FairShare.Owner>()
 
-    /// The number of owners that wait.
-    var ownerCount: Int { owners.count }
+    package init() {}
 
-    mutating func append(_ id: ConnectionID, of owner: FairShare.Owner) {
+    /// The number of owners that wait, and are not paused.
+    package var ownerCount: Int { owners.count }
+
+    /// The connection whose turn it is.
+    package var first: ConnectionID? { owners.first.flatMap { lists[$0] }.map { nodes[$0.first].id } }
+
+    /// Skips all connections of the owner whose turn it is, until ``resumeOwners()``.
+    package mutating func pauseFirstOwner() { if let owner = owners.popFirst() { pausedOwners.append(owner) } }
+
+    /// Lets the paused owners wait behind the others.
+    package mutating func resumeOwners() { while let owner = pausedOwners.popFirst() { owners.append(owner) } }
+
+    package mutating func append(_ id: ConnectionID, of owner: FairShare.Owner) {
         let index = firstUnused ?? nodes.count
         if index == nodes.count {
             nodes.append(Node(id: id))
@@ -35,7 +45,7 @@ struct ReadTurns {
     }
 
     /// Removes and returns the connection whose turn it is.
-    mutating func popFirst() -> ConnectionID? {
+    @discardableResult package mutating func popFirst() -> ConnectionID? {
         guard let owner = owners.popFirst(), let list = lists[owner] else { return nil }
         let node = nodes[list.first]
         lists[owner] = node.next.map { ($0, list.last) }

@@ -137,12 +137,7 @@ final class ClusterChecks {
     }
 
     func checkTurn(of node: SimulatedNode, _ world: World) {
-        guard world.plan.mistakes == nil else {
-            for broken in node.running?.inPlace({ $0.violations() }) ?? [] {
-                world.violate(0, by: node.label, broken, "")
-            }
-            return
-        }
+        if let check = world.checkTurnAfterMistakes { return check(node) }
         if !node.isOutsideCluster { node.running?.inPlace { checkTurn(of: $0, on: node, world) } }
         if world.now >= lastSampleAt + Self.samplePeriod { sample(world) }
     }

@@ -50,10 +50,12 @@ final class MistakeScene {
     }
 
     func run() {
+        world.checkTurnAfterMistakes = { [unowned self] in checkInvariants(of: $0) }
         setUp()
         world.onStart = { [unowned self] in oracle.recordStart(of: $0, world) }
         defer {
             world.onStart = nil
+            world.checkTurnAfterMistakes = { _ in }
             for port in exchange(&world.httpPorts, with: []) { port.stop() }
         }
         for step in plan.steps where world.violations.isEmpty {
@@ -239,6 +241,17 @@ final class MistakeScene {
             }
             checkWithdrawals()
             if world.recorder != nil { traceProblems() }
+        }
+    }
+
+    /// The invariants of consensus assume that no term is used twice. After a rollback that no node sees, a majority can use
+    /// a term again, and a follower's log then has entries of two histories. All other invariants must still hold.
+    private func checkInvariants(of node: SimulatedNode) {
+        node.running?.inPlace { replica in
+            let mayReuseTerms = oracle.excuses.contains(.unseenRollback(replica.cluster))
+            for broken in replica.violations() where !(mayReuseTerms && replica.raft.violations().contains(broken)) {
+                world.violate(0, by: node.label, broken, "")
+            }
         }
     }
 

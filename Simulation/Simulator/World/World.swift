@@ -94,6 +94,8 @@ package final class World {
     var abort: Run.Abort?
     /// Called when a node has recovered its disk, before its first turn.
     var onStart: ((SimulatedNode) -> Void)?
+    /// Replaces the usual checks of a turn, which assume one history.
+    var checkTurnAfterMistakes: ((SimulatedNode) -> Void)?
     /// The gateways in the processes of the nodes, while the run has HTTP clients.
     var httpPorts: [SimulatedGateway] = []
     /// Coverage marks of processes that have ended.

@@ -172,10 +172,9 @@ final class LeaseTests: XCTestCase {
         let granted = harness.now
         harness.run(.milliseconds(5_500))
         let first = try XCTUnwrap(harness.requests.first)
-        harness.run(.milliseconds(1_100))
+        harness.run(.milliseconds(3_100))
         XCTAssertEqual(harness.leaseChanges.map(\.state), [.atRisk(until: end(granted))])
-        for ping in harness.takePings() { harness.pong(ping, leader: 1) }
-        harness.run(.milliseconds(1_500))
+        harness.runAnsweringPings(.milliseconds(5_500))
         let second = try XCTUnwrap(harness.requests.dropFirst().first)
         XCTAssertNotEqual(second.correlation, first.correlation)
         harness.extend(second, tokens: [10], for: .seconds(15))
@@ -195,8 +194,8 @@ final class LeaseTests: XCTestCase {
             XCTAssertEqual(harness.losses(of: lease), [.expiredLocally])
             XCTAssertGreaterThanOrEqual(renewals.count, 2, "ttl \(ttl): \(renewals.count)")
             for (earlier, later) in zip(renewals, renewals.dropFirst()) {
-                // An attempt takes a quarter of the TTL, and the next follows within a tenth.
-                XCTAssertLessThanOrEqual(later.sentAt - earlier.sentAt, ttl / 4 + ttl / 10)
+                // The only node has half of the TTL for an attempt, and the next follows within a tenth.
+                XCTAssertLessThanOrEqual(later.sentAt - earlier.sentAt, ttl / 2 + ttl / 10)
             }
             XCTAssertEqual(harness.now, end(granted, ttl))
             // A lost lease is not renewed (trap 65).
@@ -309,9 +308,7 @@ final class LeaseTests: XCTestCase {
         var (harness, lease, _) = try holding()
         harness.run(.milliseconds(5_500))
         let first = try XCTUnwrap(harness.requests.first)
-        harness.run(.milliseconds(1_200))
-        for ping in harness.takePings() { harness.pong(ping, leader: 1) }
-        harness.run(.milliseconds(1_500))
+        harness.runAnsweringPings(.milliseconds(8_600))
         let second = try XCTUnwrap(harness.requests.dropFirst().first)
         harness.extend(first, tokens: [10], for: .seconds(15))
         XCTAssertEqual(harness.leaseChanges.last?.state, .held(until: end(first.sentAt)))

@@ -52,7 +52,7 @@ final class SlowNodeTests: XCTestCase {
         _ = harness.lead()
         _ = try harness.core.renew([Renewal(claimID: ClaimID(10))], now: harness.now)
         harness.turn()
-        harness.runAnsweringPings(.seconds(8))
+        harness.runAnsweringPings(.seconds(7))
         let attempts = harness.takeRequests()
         XCTAssertEqual(attempts.count, 1)
         harness.extend(try XCTUnwrap(attempts.first), tokens: [10], for: .seconds(15))

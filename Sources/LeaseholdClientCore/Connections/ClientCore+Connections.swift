@@ -135,10 +135,26 @@ extension ClientCore {
     /// Whether the client keeps a connection to a second node.
     var needsSpareConnection: Bool { configuration.keepsSpareConnection && leases.count > 0 }
 
+    /// A fleet of holders or standbys must not answer slow nodes with further dials, pings and attempts.
+    private mutating func updatePatience() {
+        let isOnlyRenewing = leases.count > 0 && requests.callerRequestCount == 0 && !watches.needsLeader
+        let awaitsNotices = requests.queuedCount > 0 || watches.count > 0
+        connections.connectsOnDemand = isOnlyRenewing && !awaitsNotices && !configuration.connectsEagerly
+        // The cancels between the acquires of a standby count too. A gateway acts for callers that hold leases.
+        let isStandby = leases.count == 0 && requests.wasLastRequestWait && configuration.callerTTL == nil
+        if isOnlyRenewing {
+            connections.patience = leases.patience
+        } else if isStandby {
+            let longest = ClientTiming.renewalPatience(ttl: ClientTiming.waitingTTL)
+            connections.patience = Swift.min(connections.demand.timeWithoutAnswer / 4, longest)
+        } else {
+            connections.patience = .zero
+        }
+    }
+
     /// Closes connections that have timed out, and opens those that the client needs.
     mutating func maintainConnections() {
-        let isOnlyRenewing = leases.count > 0 && requests.callerRequestCount == 0 && !watches.needsLeader
-        connections.patience = isOnlyRenewing ? leases.patience : .zero
+        updatePatience()
         guard hasWork else { return }
         for index in connections.endpoints.indices {
             let endpoint = connections.endpoints[index]

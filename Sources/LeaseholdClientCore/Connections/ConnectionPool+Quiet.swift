@@ -15,7 +15,17 @@ extension ConnectionPool {
 
     /// Whether a client without a connection may dial another node. A second dial is worth its handshake only while a
     /// request waits.
-    var mayDialAnother: Bool { demand.isWaiting || !endpoints.contains { $0.connectingSince != nil } }
+    var mayDialAnother: Bool {
+        let isConnecting = endpoints.contains { $0.connectingSince != nil }
+        return demand.isWaiting || !(isConnecting || connectsOnDemand)
+    }
+
+    /// The follower at which such a client keeps renewing, even with a connection to the leader. Otherwise each slow
+    /// moment would move more of a fleet to the leader, which has the most work.
+    func usualForwarder(now: MonotonicTime) -> Int? {
+        guard let index = renewalEndpoint, !wantsLeader(now: now), canForward(index, now: now) else { return nil }
+        return index
+    }
 
     /// When the connections of such a client next need attention, apart from their timeouts.
     func nextQuietDeadline(hasReadyRequests: Bool, needsSpare: Bool, now: MonotonicTime) -> MonotonicTime {

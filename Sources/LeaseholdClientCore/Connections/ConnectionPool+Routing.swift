@@ -50,22 +50,26 @@ extension ConnectionPool {
     /// unreachable for a client of a load balancer.
     var canHedge: Bool { configuration.endpoints.count > 1 }
 
-    /// The least time between two dials or pings of a client that only renews.
-    var patientPause: Nanoseconds { Swift.min(patience, dialTiming.longestTimeout) / 5 }
+    /// The least time between two dials or pings of a client with ``patience``.
+    var patientPause: Nanoseconds { Swift.min(patience, dialTiming.longestTimeout) / 2 }
 
     /// How long a dial may take before the next endpoint is dialed too.
     var hedgeDelay: Nanoseconds { Swift.max(dialTiming.hedgeDelay, patientPause) }
 
     /// When the dial, the handshake or the ping of an endpoint times out, if one is pending.
     ///
-    /// A slow node may be about to answer. So a client that only renews keeps the connection longer, if it can try
+    /// A slow node may be about to answer. So a client with ``patience`` keeps the connection longer, if it can try
     /// other nodes meanwhile.
     func timeout(of endpoint: Endpoint) -> MonotonicTime? {
         let shortest = canHedge ? patience * 3 / 2 : .zero
-        if let since = endpoint.connectingSince {
+        switch endpoint.state {
+        case .idle: return nil
+        case .dialing(let since):
             return since + Swift.max(endpoint.dialTimeout, Swift.min(shortest, dialTiming.longestTimeout))
+        case .handshaking(_, let since):
+            return since + Swift.max(endpoint.dialTimeout, canHedge ? patience * 5 / 2 : .zero)
+        case .open: return endpoint.ping.map { Swift.max($0.expiresAt, $0.sentAt + shortest) }
         }
-        return endpoint.ping.map { Swift.max($0.expiresAt, $0.sentAt + shortest) }
     }
 
     /// Until when no other node is dialed, because a recent dial may still succeed. Nil if there is no such dial.
@@ -104,16 +108,19 @@ extension ConnectionPool {
             deadline = Swift.min(deadline, Swift.max(spare.at, soonest))
         }
         let isConnecting = hedgeEnd(now: now) != nil
+        // While a recent dial of the leader may still succeed, no other node is asked.
+        let awaitsLeader = leader.flatMap { endpoints[$0].connectingSince }.map { now - $0 < hedgeDelay } ?? false
         for endpoint in endpoints {
             if isSearching, let since = endpoint.connectingSince, since + hedgeDelay > now {
                 deadline = Swift.min(deadline, since + hedgeDelay)
             }
             if isForwarding { continue }
             if isSearching {
-                deadline = Swift.min(deadline, Swift.max(endpoint.reconnectAt, soonest))
                 if hasReadyRequests, endpoint.knowsLeader, endpoint.forwardingPausedUntil > now {
                     deadline = Swift.min(deadline, endpoint.forwardingPausedUntil)
                 }
+                if awaitsLeader { continue }
+                deadline = Swift.min(deadline, Swift.max(endpoint.reconnectAt, soonest))
                 if endpoint.isIdle, !isConnecting {
                     deadline = Swift.min(deadline, Swift.max(endpoint.nextDialAt, soonest))
                 }

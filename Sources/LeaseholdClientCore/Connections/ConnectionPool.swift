@@ -57,8 +57,12 @@ struct ConnectionPool: Sendable {
     private var spareDialCount = 0
     var dialTiming: DialTiming
     var demand: LeaderDemand
-    /// While the client does nothing but renew claims, their patience. Dials and pings then take their time too.
+    /// How long the client can wait for a slow node: while it only renews, or has long waited for a lease. Otherwise zero.
     var patience = Nanoseconds.zero
+    /// Whether the client needs no connection until its next renewal. That spreads the dials after a node has failed.
+    var connectsOnDemand = false
+    /// The endpoint that was the first to answer the last renewal of managed leases.
+    var renewalEndpoint: Int?
 
     init(_ configuration: ClientConfiguration, instance: ClientInstance, _ random: inout RandomSource) {
         (self.configuration, self.instance) = (configuration, instance)
@@ -176,7 +180,11 @@ struct ConnectionPool: Sendable {
         let backoffStart = canHedge ? time : endpoints[index].connectingSince ?? time
         recordChange(wasOpen ? .closed : .failed, of: index)
         spareDialAt = nil
-        if wasOpen { spareDialCount = 0 }
+        if wasOpen {
+            spareDialCount = 0
+            // Otherwise all clients of a failed node would turn to the same one.
+            searchCursor = index + context.random.integer(in: 1...Swift.max(endpoints.count - 1, 1))
+        }
         endpoints[index].state = .idle
         (endpoints[index].knowsLeader, endpoints[index].reconnectAt) = (false, .never)
         if !wasOpen {
@@ -385,7 +393,7 @@ struct ConnectionPool: Sendable {
 
     private mutating func setReportedLeader(_ index: Int?, _ hint: LeaderHint) {
         guard hint.term >= reportedTerm else { return }
-        if hint.term > reportedTerm { demand.recordElection() }
+        if hint.term > reportedTerm { demand.restartWait() }
         // The history of the direct path belongs to the node as a leader.
         if let index, reportedLeader != index { endpoints[index].directPath = DirectPath() }
         (reportedLeader, reportedTerm, reportedNode) = (index, hint.term, hint.node)

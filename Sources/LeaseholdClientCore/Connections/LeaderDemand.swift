@@ -35,6 +35,10 @@ struct LeaderDemand: Sendable {
     private var awaitsLeader = false
     /// Whether a leader has ever answered.
     private var wasServed = false
+    /// When a request was first and last ready to be sent, since the last answer.
+    private var unanswered: (first: MonotonicTime, last: MonotonicTime)?
+    /// After this time without a request, the next one begins a new wait.
+    private static let maxPause = Nanoseconds.seconds(20)
 
     init(prefersLeader: Bool, _ random: inout RandomSource) {
         #if PLANTED_BUGS
@@ -50,6 +54,9 @@ struct LeaderDemand: Sendable {
     /// Whether a request has not been answered yet.
     var isWaiting: Bool { searchAt != .never }
 
+    /// For how long requests have been tried without any answer.
+    var timeWithoutAnswer: Nanoseconds { unanswered.map { $0.last - $0.first } ?? .zero }
+
     /// Records that a request is ready to be sent.
     /// - Parameters:
     ///   - deadline: When the request fails, or the first lease that it renews expires.
@@ -61,6 +68,8 @@ struct LeaderDemand: Sendable {
         let patience = Swift.min(Swift.max(deadline - now, .zero) / 3, Self.maxPatience)
         searchAt = Swift.min(searchAt, now + Swift.max(shortest, patience / 2 + patience / 2_000 * share))
         if needsLeader { awaitsLeader = true }
+        if let last = unanswered?.last, now - last > Self.maxPause { unanswered = nil }
+        unanswered = (unanswered?.first ?? now, now)
     }
 
     /// Records that only a connection to the leader helps.
@@ -79,13 +88,14 @@ struct LeaderDemand: Sendable {
         moveAt = isBusy ? Swift.min(moveAt, now + Self.moveSpread / 1_000 * share) : .never
     }
 
-    /// Records that a node knows the leader of a new term. So it is not cut off, and the next attempt begins a new wait.
-    mutating func recordElection() { (searchAt, awaitsLeader) = (.never, false) }
+    /// Ends the search after a sign of progress, such as the leader of a new term. The next attempt begins a new wait.
+    mutating func restartWait() { (searchAt, awaitsLeader) = (.never, false) }
 
     /// Records that a node has served or forwarded a request.
     mutating func recordAnswer(isFromLeader: Bool) {
         guard isFromLeader || !awaitsLeader else { return }
         (searchAt, awaitsLeader) = (.never, false)
+        unanswered = nil
         if isFromLeader { wasServed = true }
     }
 }

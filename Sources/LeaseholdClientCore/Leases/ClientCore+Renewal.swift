@@ -63,6 +63,8 @@ extension ClientCore {
     mutating func handleFailedRenewal(
         _ index: Int, after delay: Nanoseconds = .zero, isRisk: Bool = true, at time: MonotonicTime
     ) {
+        // The node has answered, and the time for an election only begins now.
+        if !isRisk, !requests[index].repeatsRenewal, connections.patience > .zero { connections.demand.restartWait() }
         // If the next node is already known, the first retry needs no delay.
         let isImmediate =
             !isRisk && (connections.leader != nil || connections.forwarder(now: context.now) != nil)
@@ -87,6 +89,8 @@ extension ClientCore {
         }
         for (position, (status, handle)) in zip(context.statuses, handles).enumerated() {
             guard let lease = leases.index(of: handle) else { continue }
+            let hasOneAttempt = !isLate && !requests[index].repeatsRenewal
+            if hasOneAttempt || leases[lease].failures > 0 { connections.renewalEndpoint = attempt.endpoint }
             if isLate { context.marks.hit(.lateRenewalUsed) } else { leases[lease].isRenewing = false }
             if leases[lease].isWaiting {
                 let granted = context.grantedRecords.first { $0.position == position }

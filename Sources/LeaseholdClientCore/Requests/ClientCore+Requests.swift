@@ -52,6 +52,7 @@ extension ClientCore {
         if mayWait, requests.waitingAcquireCount >= ClientLimits.queuedAcquires { throw .tooManyRequests }
         let index = try submit(.acquire, timeout: timeout, now: now)
         if mayWait { requests.setMayWait(index) }
+        requests.wasLastRequestWait = acquire.wait == .forever
         requests[index].responseTimeout = requests[index].deadline - now
         if isManaged, mayWait {
             // One silent node must not use up the time of a short wait.

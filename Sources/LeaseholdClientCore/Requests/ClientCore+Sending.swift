@@ -36,8 +36,10 @@ extension ClientCore {
             assert(survey.hasPassed, "each round passes or finds an obstacle")
         }
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
-        guard !requests.hasOpenRenewal(index, at: endpoint, now: context.now) else {
-            awaitOpenRenewal(index)
+        if let end = requests.endOfOpenRenewal(index, at: endpoint), context.now < end {
+            // A second attempt would only queue behind the first. A ping shows whether the connection is dead.
+            connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
+            requests.awaitOtherNode(index, until: end, now: context.now)
             return false
         }
         if requests[index].isManaged, requests[index].firstSentAt == nil {
@@ -75,18 +77,17 @@ extension ClientCore {
                 return true
             }
             context.counts.renewals += 1
+            // The search has found another way to the leader. Further dials and pings would only delay the answer.
+            let hasRoute = !isForwarded || connections.canForward(endpoint, now: context.now)
+            let isUntried =
+                endpoint != connections.renewalEndpoint && connections.endpoints[endpoint].forwardingFailures == 0
+            if connections.patience > .zero, hasRoute, isUntried {
+                connections.demand.restartWait()
+                recordDemand(of: index)
+            }
         }
         sendAttempt(index, to: endpoint, isForwarded: isForwarded)
         return true
-    }
-
-    /// A second attempt at the same node would only queue behind the first. A ping shows whether the connection is dead.
-    private mutating func awaitOpenRenewal(_ index: Int) {
-        connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
-        // A gateway has thousands of renewals, which must not be examined in every turn.
-        if requests[index].isCallerRenewal {
-            requests.postpone(index, until: context.now + requests[index].attemptTimeout / 4)
-        }
     }
 
     private mutating func recordDemand(of index: Int) {
@@ -104,6 +105,8 @@ extension ClientCore {
         if pinned >= 0 {
             return connections.endpoints[pinned].openConnection == nil ? nil : (pinned, false)
         }
+        let isRenewal = requests[index].kind == .keepAlive
+        if isRenewal, let forwarder = connections.usualForwarder(now: now) { return (forwarder, true) }
         let isStale = requests[index].allowsStale
         // A leader that is busy may refuse a stale read, which any other node can answer.
         if !isStale || requests[index].failures == 0, let leader = connections.directLeader(now: now) {
@@ -113,7 +116,6 @@ extension ClientCore {
         if isForwardable, !connections.awaitsDirectPath(now: now), let forwarder = connections.forwarder(now: now) {
             return (forwarder, true)
         }
-        let isRenewal = requests[index].kind == .keepAlive
         guard isStale || requests[index].isUrgentCommand else { return nil }
         // A few requests may find the leader sooner than pings do. Thousands, from a client that stops while there is
         // no leader, would keep the nodes from electing one.
@@ -136,7 +138,9 @@ extension ClientCore {
         let header = ClientRequestHeader(
             correlation: CorrelationID(correlation), timeout: requests[index].deadline - context.now,
             operation: requests[index].operation)
-        _ = header.begin(in: &context.outgoing, isForwardable: isForwarded)
+        // A busy leader may lose its leadership before it reads a renewal. It should then forward it, and not refuse it.
+        let isRenewal = requests[index].kind == .keepAlive
+        _ = header.begin(in: &context.outgoing, isForwardable: isForwarded || isRenewal)
         context.outgoing.append(contentsOf: requests[index].body)
         // The largest request, a renewal of 1,000 claims, is half as long as a frame may be.
         FrameWriter.finish(at: start, in: &context.outgoing)
@@ -151,6 +155,6 @@ extension ClientCore {
             index,
             Attempt(
                 correlation: correlation, sentAt: context.now, connection: connection, endpoint: endpoint,
-                isForwarded: isForwarded))
+                isForwarded: isForwarded), patience: isRenewal ? .zero : connections.patience)
     }
 }

@@ -23,6 +23,9 @@ struct RequestTable: Sendable {
     /// Acquires that are in the queue of their lease.
     private(set) var queuedCount = 0
 
+    /// Whether the last request of a caller was an acquire that waits without a limit.
+    var wasLastRequestWait = false
+
     private var sequences = SequenceWindow(limit: ClientLimits.sequenceWindow)
     private var retryBudget: RetryBudget
 
@@ -69,6 +72,7 @@ struct RequestTable: Sendable {
             throw .tooManyRequests
         }
         retryBudget.recordRequest()
+        wasLastRequestWait = false
         let timeout = Swift.min(timeout ?? configuration.requestTimeout, ClientLimits.maxTimeout)
         return add(kind, deadline: now + Swift.max(timeout, .zero))
     }
@@ -279,9 +283,10 @@ struct RequestTable: Sendable {
         slots[index].command = .renew(items)
     }
 
-    mutating func recordAttempt(_ index: Int, _ attempt: Attempt) {
+    /// - Parameter patience: The least time for which the attempt may be silent.
+    mutating func recordAttempt(_ index: Int, _ attempt: Attempt, patience: Nanoseconds = .zero) {
         slots[index].recordAttempt(attempt)
-        let timeout = attempt.sentAt + slots[index].attemptTimeout
+        let timeout = attempt.sentAt + Swift.max(slots[index].attemptTimeout, patience)
         enter(.inFlight, index, until: Swift.min(timeout, slots[index].deadline))
     }
 
@@ -367,16 +372,33 @@ struct RequestTable: Sendable {
         enter(.ready, index, until: Swift.min(slots[index].phaseEndsAt, now + ttl / 4))
     }
 
-    /// Whether a request is a renewal, and a node still has an earlier attempt of it. An attempt for managed leases
-    /// counts for 2.5 times its timeout, which is usually half of the TTL.
+    /// Until when a renewal leaves a node the time to answer its earlier attempt. Nil if there is no such attempt.
+    ///
+    /// With the defaults, an attempt has 7.5 s. For a managed lease, that is half of the TTL.
     /// - Complexity: O(requests) if a renewal of managed leases has failed, otherwise O(1).
-    func hasOpenRenewal(_ index: Int, at endpoint: Int, now: MonotonicTime) -> Bool {
-        if slots[index].isCallerRenewal { return slots[index].attempts.contains { $0.endpoint == endpoint } }
-        guard slots[index].repeatsRenewal else { return false }
-        return slots.contains { earlier in
-            guard earlier.phase == .awaitingLateAnswer, let attempt = earlier.attempts.last else { return false }
-            return attempt.endpoint == endpoint && now - attempt.sentAt < earlier.attemptTimeout * 5 / 2
+    func endOfOpenRenewal(_ index: Int, at endpoint: Int) -> MonotonicTime? {
+        if slots[index].isCallerRenewal {
+            let attempt = slots[index].attempts.last { $0.endpoint == endpoint }
+            return attempt.map { $0.sentAt + slots[index].attemptTimeout * 15 / 2 }
         }
+        guard slots[index].repeatsRenewal else { return nil }
+        var end: MonotonicTime?
+        for earlier in slots.indices where slots[earlier].phase == .awaitingLateAnswer {
+            guard let attempt = slots[earlier].attempts.last, attempt.endpoint == endpoint else { continue }
+            // A lease with a short TTL cannot wait for the renewal of one with a long TTL.
+            guard slots[earlier].earliestExpiry <= slots[index].earliestExpiry else { continue }
+            end = Swift.max(end ?? .zero, attempt.sentAt + slots[earlier].attemptTimeout * 5 / 2)
+        }
+        return end
+    }
+
+    /// Lets a renewal that is ready wait for another node, but no longer than until a time.
+    mutating func awaitOtherNode(_ index: Int, until time: MonotonicTime, now: MonotonicTime) {
+        guard slots[index].isCallerRenewal else {
+            return enter(.ready, index, until: Swift.min(slots[index].phaseEndsAt, time))
+        }
+        // A gateway has thousands of renewals, which must not be examined in every turn.
+        postpone(index, until: Swift.min(now + slots[index].attemptTimeout / 4, time))
     }
 
     /// Keeps a renewal that failed while a late answer could still extend its leases. Later renewals replace it.

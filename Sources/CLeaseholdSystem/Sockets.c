@@ -250,6 +250,8 @@ int32_t leasehold_listen(const leasehold_address *address, int32_t backlog) {
     return bind_and_listen(address, backlog);
 }
 
+int32_t leasehold_set_backlog(int32_t listener, int32_t backlog) { return (int32_t)checked(listen(listener, backlog)); }
+
 static int32_t port_of(const struct sockaddr_storage *name) {
     if (name->ss_family == AF_INET) return ntohs(((const struct sockaddr_in *)(const void *)name)->sin_port);
     if (name->ss_family == AF_INET6) return ntohs(((const struct sockaddr_in6 *)(const void *)name)->sin6_port);

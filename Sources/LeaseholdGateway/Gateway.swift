@@ -103,7 +103,7 @@ package struct Gateway: ~Copyable {
     private mutating func handle(_ event: LoopEvent, _ now: MonotonicTime) {
         switch event {
         case .accepted(let id, _): core.accept(id, from: driver.address(of: id), now)
-        case .received(let id): core.receive(id, isAbandoned: driver.loop.isClosedByPeer(id), now)
+        case .received(let id): core.receive(id, isAbandoned: driver.loop.isAbandoned(id), now)
         case .expiring(let id): core.retire(id, now)
         case .closed(let id, _): core.end(id, now)
         // A listener without TLS recognizes HTTP by the first bytes.

@@ -34,6 +34,18 @@ final class OverloadDetectorTests: XCTestCase {
         XCTAssertNil(detector.lastingOverload(now: time(milliseconds: 21_000)))
     }
 
+    func testListenQueueStaysShortUntilTheListenerKeepsUp() {
+        var detector = OverloadDetector()
+        detector.recordDelayedAccept((.seconds(2), .zero))
+        XCTAssertEqual(detector.listenQueueLength(now: .zero), 4_096)
+        detector.recordDelayedAccept((.seconds(3), .zero))
+        detector.recordDelayedAccept((.zero, time(milliseconds: 9_000)))
+        detector.recordEmptyListenQueue()
+        detector.recordDelayedAccept((.zero, time(milliseconds: 18_000)))
+        XCTAssertEqual(detector.listenQueueLength(now: time(milliseconds: 18_999)), 128)
+        XCTAssertEqual(detector.listenQueueLength(now: time(milliseconds: 19_000)), 4_096)
+    }
+
     func testUnservedHandshakesAreAProblemUnlessNearlyAllCallersAreStrangers() {
         for (handshakesPerCaller, expected) in [(2, OverloadDetector.Queue.handshakes), (20, nil)] {
             var detector = OverloadDetector()
@@ -53,18 +65,20 @@ final class HolderPriorityTests: XCTestCase {
 
     func testConnectionKeepsItsPriorityWhileItCarriesRenewals() {
         var holders = HolderPriority()
-        holders.recordRenewal(of: owners[0], on: connection, now: .zero)
-        holders.recordOtherRequest(on: connection, now: time(milliseconds: 19_999))
+        holders.recordRequest(isRenewal: true, of: owners[0], on: connection, now: .zero)
+        holders.recordRequest(isRenewal: false, of: owners[0], on: connection, now: time(milliseconds: 19_999))
         XCTAssertTrue(holders.includes(connection))
         XCTAssertFalse(holders.includes(ConnectionID(slot: 3, generation: 2)))
-        holders.recordOtherRequest(on: connection, now: time(milliseconds: 20_000))
+        holders.recordRequest(isRenewal: false, of: owners[0], on: connection, now: time(milliseconds: 20_000))
         XCTAssertFalse(holders.includes(connection))
     }
 
     func testFloodOfOneIdentityLocksOutNoOther() {
         for (senders, admitted) in [(1, 4), (4, 0)] {
             var holders = HolderPriority()
-            for count in 0..<100 { holders.recordRenewal(of: owners[count % senders], on: connection, now: .zero) }
+            for count in 0..<100 {
+                holders.recordRequest(isRenewal: count == 0, of: owners[count % senders], on: connection, now: .zero)
+            }
             XCTAssertTrue(owners.allSatisfy(holders.admitsNewClaim))
             holders.isBehindWithRenewals = true
             XCTAssertFalse(holders.admitsNewClaim(of: owners[0]))

@@ -49,9 +49,9 @@ final class RenewalBatchTests: XCTestCase {
     func testWaitEndsWhenNoFurtherRenewalArrives() throws {
         var scene = try Scene()
         XCTAssertEqual(try scene.step(renewing: 1), 0)
-        XCTAssertEqual(scene.node.replica.deadline, scene.node.now.monotonic + .milliseconds(15))
-        let answered = try (1...15).map { _ in try scene.step() }
-        XCTAssertEqual(answered, Array(repeating: 0, count: 14) + [1])
+        for _ in 1...14 { XCTAssertEqual(try scene.step(), 0) }
+        XCTAssertEqual(scene.node.replica.deadline, scene.node.now.monotonic + .milliseconds(1))
+        XCTAssertEqual(try scene.step(), 1)
     }
 
     func testFrequentOrLateRenewalDoesNotWait() {

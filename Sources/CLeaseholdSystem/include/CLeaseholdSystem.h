@@ -66,6 +66,8 @@ int32_t leasehold_resolve(
     const char *host, uint16_t port, leasehold_address *addresses, int32_t capacity, char *reason, size_t reason_size);
 // [::] stands for all addresses of both families, and for 0.0.0.0 on a system without IPv6.
 int32_t leasehold_listen(const leasehold_address *address, int32_t backlog);
+// Changes the length of the queue of a listener. Connections that are already queued stay.
+int32_t leasehold_set_backlog(int32_t listener, int32_t backlog);
 // Returns the port that a socket is bound to, or zero if it has none.
 int32_t leasehold_bound_port(int32_t descriptor);
 int32_t leasehold_accept(int32_t listener);

@@ -19,7 +19,7 @@ package struct HolderPriority: Sendable {
     package var isBehindWithRenewals = false
     /// The last renewal in each slot of a connection.
     private var renewals: [(connection: ConnectionID, time: MonotonicTime)?] = []
-    /// The identity that may have sent most of the recent renewals, by the majority vote of Boyer and Moore.
+    /// The identity that may have sent most of the requests with priority, by the majority vote of Boyer and Moore.
     private var busiest = (owner: FairShare.Owner(number: 0), lead: 0)
 
     package init() {}
@@ -28,26 +28,31 @@ package struct HolderPriority: Sendable {
     /// and so must holders with a new connection.
     package static func newcomersPerTurn(besideHolders count: Int) -> Int { max(16, 2 * (holdersPerTurn - count)) }
 
+    /// The most connections that a turn accepts. Each costs as much as several renewals.
+    package static func acceptsPerTurn(besideHolders count: Int) -> Int {
+        min(64, newcomersPerTurn(besideHolders: count))
+    }
+
     /// Whether a connection is read before those of newcomers.
     package func includes(_ connection: ConnectionID) -> Bool {
         connection.slot < renewals.count && renewals[connection.slot]?.connection == connection
     }
 
-    package mutating func recordRenewal(of owner: FairShare.Owner, on connection: ConnectionID, now: MonotonicTime) {
-        while renewals.count <= connection.slot { renewals.append(nil) }
-        renewals[connection.slot] = (connection, now)
+    package mutating func recordRequest(
+        isRenewal: Bool, of owner: FairShare.Owner, on connection: ConnectionID, now: MonotonicTime
+    ) {
+        if isRenewal {
+            while renewals.count <= connection.slot { renewals.append(nil) }
+            renewals[connection.slot] = (connection, now)
+        }
+        guard includes(connection), let lastRenewal = renewals[connection.slot]?.time else { return }
+        if now - lastRenewal >= Self.lifetime { renewals[connection.slot] = nil }
+        // Every request counts. Otherwise one renewal would hide a flood of reads on the same connection.
         if busiest.lead == 0 { busiest.owner = owner }
         busiest.lead = owner == busiest.owner ? min(busiest.lead + 1, Self.maxLead) : busiest.lead - 1
     }
 
-    package mutating func recordOtherRequest(on connection: ConnectionID, now: MonotonicTime) {
-        guard includes(connection), let last = renewals[connection.slot], now - last.time >= Self.lifetime else {
-            return
-        }
-        renewals[connection.slot] = nil
-    }
-
-    /// Whether an identity may ask for another claim. One that floods the server with renewals locks out only itself.
+    /// Whether an identity may ask for another claim. One that floods the server locks out only itself.
     package func admitsNewClaim(of owner: FairShare.Owner) -> Bool {
         guard isBehindWithRenewals else { return true }
         return busiest.lead >= Self.maxLead / 2 && busiest.owner != owner

@@ -32,7 +32,7 @@ package struct OverloadDetector: Sendable {
     /// A standing queue, as in CoDel (RFC 8289): one in which requests keep waiting too long.
     private struct Backlog {
         private(set) var episode = Episode()
-        /// By how many the late samples lead. A connection that sends all the time never looks late.
+        /// Late samples minus prompt ones. One prompt sample proves nothing: a connection that always sends looks prompt.
         private var lateLead = 0
         private var lateSince = MonotonicTime.zero
 
@@ -48,7 +48,13 @@ package struct OverloadDetector: Sendable {
     /// How long the first request of a turn has waited.
     package typealias Sample = (delay: Nanoseconds, time: MonotonicTime)
 
-    private static var targetDelay: Nanoseconds { .milliseconds(250) }
+    /// How many connections the kernel queues for a listener that keeps up.
+    package static var longListenQueue: Int { 4_096 }
+    private static var shortListenQueue: Int { 128 }
+    /// Most clients have given up a connection that has waited this long.
+    private static var maxAcceptDelay: Nanoseconds { .seconds(3) }
+    /// A request that waits this long is late.
+    package static var targetDelay: Nanoseconds { .milliseconds(250) }
     /// An overload is reported after this time, and for as long after its end.
     private static var lastingTime: Nanoseconds { .seconds(10) }
     /// How long a backlog of renewals counts. With the default TTL, a new claim adds to the load only after this time.
@@ -57,6 +63,8 @@ package struct OverloadDetector: Sendable {
     private var renewals = Backlog()
     private var otherRequests = Backlog()
     private var handshakes = Episode()
+    private var accepts = Episode()
+    private var wasListenQueueEmpty = true
     /// Positive if at least a quarter of the recent handshakes have identified a caller.
     private var identifiedLead = 0
 
@@ -66,6 +74,25 @@ package struct OverloadDetector: Sendable {
     package mutating func recordTurn(renewals first: Sample?, otherRequests second: Sample?) {
         renewals.record(first)
         otherRequests.record(second)
+    }
+
+    /// Records that a turn has left connections in the queue of the listener.
+    package mutating func recordDelayedAccept(_ sample: Sample) {
+        // In the short queue, no connection waits long, however many the kernel turns away.
+        let isShortQueueBusy = !wasListenQueueEmpty && listenQueueLength(now: sample.time) == Self.shortListenQueue
+        if isShortQueueBusy || sample.delay >= Self.maxAcceptDelay { accepts.record(now: sample.time) }
+        wasListenQueueEmpty = false
+    }
+
+    /// Records that a turn has accepted all connections.
+    package mutating func recordEmptyListenQueue() { wasListenQueueEmpty = true }
+
+    /// How many connections the kernel should queue for the listener.
+    ///
+    /// A long queue absorbs a burst. But if it stays full, the server accepts only connections whose clients have left and
+    /// connected again, and it never serves any. The kernel ignores the clients beyond a short queue at no cost.
+    package func listenQueueLength(now: MonotonicTime) -> Int {
+        accepts.wasSeen(within: Self.lastingTime, now: now) ? Self.shortListenQueue : Self.longListenQueue
     }
 
     /// Records that a TLS handshake has got its first turn.
@@ -87,6 +114,6 @@ package struct OverloadDetector: Sendable {
     package func lastingOverload(now: MonotonicTime) -> Queue? {
         if renewals.episode.isLasting(now: now) { return .renewals }
         if handshakes.isLasting(now: now) { return .handshakes }
-        return otherRequests.episode.isLasting(now: now) ? .otherRequests : nil
+        return otherRequests.episode.isLasting(now: now) || accepts.isLasting(now: now) ? .otherRequests : nil
     }
 }

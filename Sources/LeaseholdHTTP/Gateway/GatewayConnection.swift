@@ -34,7 +34,7 @@ struct GatewayConnection {
     var holdings = GatewayShares.Holdings()
     /// Whether the connection is in the queue of the gateway.
     var isQueued = false
-    /// Whether the client has closed the connection behind its input.
+    /// Whether the client has closed the connection while its requests waited.
     var isAbandoned = false
     /// Whether the connection ends after the next response, because its certificate will expire.
     var isRetired = false

@@ -190,11 +190,7 @@ extension GatewayCore {
     private mutating func admit(_ request: RoutedRequest, on id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
         let owner = connections[id.slot].owner.account(for: .work)
         let effect = request.claimEffect
-        if effect == .renews {
-            holders.recordRenewal(of: owner, on: id, now: now)
-        } else {
-            holders.recordOtherRequest(on: id, now: now)
-        }
+        holders.recordRequest(isRenewal: effect == .renews, of: owner, on: id, now: now)
         driver.recordRequest(on: id, isHolder: holders.includes(id))
         if effect == .creates, !holders.admitsNewClaim(of: owner) {
             throw HTTPError(.overloaded, "nothing was done: \(HolderPriority.refusalMessage)")

@@ -46,13 +46,14 @@ extension GatewayCore {
                 queue[lane(of: id)].append(id, of: connections[id.slot].owner.account(for: .work))
             }
         }
-        // Health probes are strangers. Only callers still get a step when the work of the turn is used up.
-        serve(.strangers, now)
+        // Health probes are strangers, and must not starve. But an attacker with many addresses must not delay holders.
+        serve(.strangers, maxWork: HTTPLimits.workPerTurn / 8, now)
         // Large renewals could use up an owner's share in every turn.
         queue.turnCount += 1
         if queue.turnCount.isMultiple(of: 8) { serve(.others, now) }
         serve(.holders, now)
         serve(.others, now)
+        serve(.strangers, now)
     }
 
     private func lane(of id: ConnectionID) -> GatewayQueue.Lane {
@@ -60,9 +61,9 @@ extension GatewayCore {
         return holders.includes(id) ? .holders : .others
     }
 
-    private mutating func serve(_ lane: GatewayQueue.Lane, _ now: MonotonicTime) {
+    private mutating func serve(_ lane: GatewayQueue.Lane, maxWork: Int = .max, _ now: MonotonicTime) {
         defer { queue[lane].resumeOwners() }
-        while let id = queue[lane].first {
+        while shares[.work].used < maxWork, let id = queue[lane].first {
             if !isCurrent(id) {
                 queue[lane].popFirst()
             } else if isBlocked(id) {

@@ -92,12 +92,9 @@ extension Replica {
         let identity = unsafe session.identity.bytes.span.bytes
         if session.isAbandoned, request.operation?.isUselessWithoutCaller(request.body) == true { return }
         let effect = request.operation?.claimEffect(request.body)
-        if effect == .renews {
-            holders.recordRenewal(
-                of: admission.owner(identity), on: transport(of: session.connection), now: now.monotonic)
-        } else {
-            holders.recordOtherRequest(on: transport(of: session.connection), now: now.monotonic)
-        }
+        holders.recordRequest(
+            isRenewal: effect == .renews, of: admission.owner(identity), on: transport(of: session.connection),
+            now: now.monotonic)
         if effect == .creates, !admitNewClaim(requester, as: identity) { return }
         if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: identity, now: now) { return }
         performRequest(request.operation, request.body, requester, as: identity, by: session.credential, now: now)

@@ -57,7 +57,7 @@ struct Session: Sendable {
     var validity: CertificateValidity?
     /// Whether the client has got the warning that its proof will soon end.
     var isWarned = false
-    /// Whether the other end has closed the connection behind the frames that are being handled.
+    /// Whether the other end has closed the connection while its frames waited.
     var isAbandoned = false
     /// The IP address from which another node has connected, IPv6 in brackets.
     var sourceHost: String?

@@ -31,7 +31,7 @@ package struct Server: ~Copyable {
     let takeRefusedClients: (@Sendable () -> RefusedClients)?
     let backupProblem: (@Sendable () -> Problem?)?
     let readHTTPOverload: (@Sendable () -> OverloadDetector)?
-    /// What it has returned within the last second.
+    /// The state of the HTTP port, at most a second old.
     var httpOverload = OverloadDetector()
     var audit: AuditWriter?
     private let clusterReceiver: (@Sendable (ClusterID) -> Void)?

@@ -109,7 +109,7 @@ struct Connection: ~Copyable {
     var readTurn = ReadTurn.none
     /// Whether the connection is read before those of newcomers.
     var isHolder = false
-    /// Whether the other side has closed the connection behind the data that is being read.
+    /// Whether the other side has closed the connection. Its data may still be unread.
     var isClosedByPeer = false
     /// Whether the first bytes may still show that the other side speaks another protocol.
     var expectsFirstBytes = false

@@ -64,16 +64,21 @@ extension ConnectionLoop {
         if let error = registerInterest(slot) { deferClosed(slot, .failed(error)) }
     }
 
-    /// Whether the other side is known to have closed a connection whose input is still being read.
-    package func isClosedByPeer(_ id: ConnectionID) -> Bool {
-        table.slot(of: id).map { table[$0].isClosedByPeer } ?? false
+    /// Whether the input of a connection is late, and the other side has closed the connection meanwhile.
+    package func isAbandoned(_ id: ConnectionID) -> Bool {
+        guard let slot = table.slot(of: id), table[slot].isClosedByPeer else { return false }
+        // Some tools close their side as soon as they have sent a request, and still read the answer.
+        return Self.sampleDelay(ofSocket: table[slot].descriptor).delay >= OverloadDetector.targetDelay
     }
 
     /// Asks the kernel how long the input of an event has waited. The event of a listener has none.
     func sampleDelay(ofEvent index: Int) -> OverloadDetector.Sample {
         let slot = table.slot(of: ConnectionID(poller.event(index).data))
-        let age = slot.map { leasehold_input_age(table[$0].descriptor) } ?? 0
-        return (.milliseconds(Int64(age)), SystemClocks.monotonic)
+        return slot.map { Self.sampleDelay(ofSocket: table[$0].descriptor) } ?? (.zero, SystemClocks.monotonic)
+    }
+
+    static func sampleDelay(ofSocket descriptor: Int32) -> OverloadDetector.Sample {
+        (.milliseconds(Int64(leasehold_input_age(descriptor))), SystemClocks.monotonic)
     }
 
     /// Lets a readable connection wait for its turn.

@@ -86,6 +86,7 @@ package struct ConnectionLoop: ~Copyable {
         /// Nil: without TLS.
         var security: ListenerSecurity?
         var connections = 0
+        var queueLength = OverloadDetector.longListenQueue
         var handshakes = PendingHandshakes()
         /// The connections that this side has closed, by their time limits.
         var closing = DeadlineHeap()
@@ -223,7 +224,7 @@ package struct ConnectionLoop: ~Copyable {
             } else if data & Source.earlierSocket != 0 {
                 earlierSockets.append(Int(data & ~Source.earlierSocket))
             } else {
-                accept(at: Int(data), &events)
+                accept(at: Int(data), atMost: HolderPriority.acceptsPerTurn(besideHolders: batch.holderCount), &events)
             }
         }
         for slot in earlierSockets { finishEarlierSocket(slot, &events) }
@@ -277,15 +278,22 @@ package struct ConnectionLoop: ~Copyable {
 
     // MARK: Accepting
 
-    private static var maxAcceptsPerTurn: Int { 64 }
+    private static var maxFailedAccepts: Int { 64 }
 
     private static func openReservedDescriptor() -> Int32 { unsafe leasehold_open("/dev/null", 0, 0) }
 
-    private mutating func accept(at index: Int, _ events: inout [LoopEvent]) {
+    private mutating func accept(at index: Int, atMost limit: Int, _ events: inout [LoopEvent]) {
+        if listeners[index].isShared { updateQueueLength(ofListener: index) }
         var hasRoom = true
-        for _ in 0..<Self.maxAcceptsPerTurn {
+        for count in 1...limit {
             let number = acceptOne(listeners[index].descriptor)
-            guard number >= 0 else { return }
+            guard number >= 0 else {
+                if listeners[index].isShared { overload.recordEmptyListenQueue() }
+                return
+            }
+            if count == limit, listeners[index].isShared {
+                overload.recordDelayedAccept(Self.sampleDelay(ofSocket: number))
+            }
             hasRoom = hasRoom && makeRoom(at: index)
             guard hasRoom, !table.isFull else {
                 rejectedConnections += 1
@@ -316,6 +324,12 @@ package struct ConnectionLoop: ~Copyable {
         }
     }
 
+    private mutating func updateQueueLength(ofListener index: Int) {
+        let length = overload.listenQueueLength(now: SystemClocks.monotonic)
+        guard exchange(&listeners[index].queueLength, with: length) != length else { return }
+        _ = leasehold_set_backlog(listeners[index].descriptor, Int32(length))
+    }
+
     /// Accepts a connection. Returns its descriptor, or a negative number if there is none.
     ///
     /// When descriptors have run out, waiting connections are accepted with the help of the reserved descriptor and
@@ -323,7 +337,7 @@ package struct ConnectionLoop: ~Copyable {
     private mutating func acceptOne(_ listener: Int32) -> Int32 {
         // The error may concern only this connection, which ended while it was waiting. The number of attempts is
         // limited in case it persists.
-        for _ in 0..<Self.maxAcceptsPerTurn {
+        for _ in 0..<Self.maxFailedAccepts {
             let number = leasehold_accept(listener)
             if number >= 0 { return number }
             let code = Errno(rawValue: -number)

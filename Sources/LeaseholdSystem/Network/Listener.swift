@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+internal import LeaseholdBase
 
 /// Why a listener could not be opened.
 package enum ListenError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -24,8 +25,7 @@ package struct Listener: ~Copyable {
     /// The endpoint, with the actual port if port zero was requested.
     package let endpoint: Endpoint
 
-    /// How many connections the kernel queues between two turns.
-    private static var backlog: Int32 { 4096 }
+    private static var backlog: Int32 { Int32(OverloadDetector.longListenQueue) }
 
     package init(at endpoint: Endpoint) throws(ListenError) {
         let addresses: [SocketAddress]

@@ -26,6 +26,7 @@ struct Readiness: OptionSet, Hashable, Sendable {
     /// What a wait has reported.
     struct Batch {
         var count = 0
+        var holderCount = 0
         /// The index of the first event of a priority, if the wait may have left further ones for later.
         var firstDelayedHolder: Int?
         var firstDelayedNewcomer: Int?
@@ -94,14 +95,13 @@ struct Readiness: OptionSet, Hashable, Sendable {
         var batch = Batch(count: try collectEvents(of: .normal, at: 0, atMost: Self.maxEvents, timeout: timeout))
         let hasHolders = removeEvent(Self.holdersData, from: &batch)
         let hasNewcomers = removeEvent(Self.newcomersData, from: &batch)
-        var holderCount = 0
         if hasHolders {
-            holderCount = try collectEvents(of: .holder, at: batch.count, atMost: HolderPriority.holdersPerTurn)
-            if holderCount == HolderPriority.holdersPerTurn { batch.firstDelayedHolder = batch.count }
-            batch.count += holderCount
+            batch.holderCount = try collectEvents(of: .holder, at: batch.count, atMost: HolderPriority.holdersPerTurn)
+            if batch.holderCount == HolderPriority.holdersPerTurn { batch.firstDelayedHolder = batch.count }
+            batch.count += batch.holderCount
         }
         if hasNewcomers {
-            let limit = HolderPriority.newcomersPerTurn(besideHolders: holderCount)
+            let limit = HolderPriority.newcomersPerTurn(besideHolders: batch.holderCount)
             let count = try collectEvents(of: .newcomer, at: batch.count, atMost: limit)
             if count == limit { batch.firstDelayedNewcomer = batch.count }
             batch.count += count

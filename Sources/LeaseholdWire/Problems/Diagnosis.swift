@@ -110,8 +110,10 @@ package struct Diagnosis: Sendable {
         guard !failing.isEmpty else {
             guard !isRunning else { return nil }
             let error = silent.first { $0.node == member.node }?.error ?? .noAnswer
+            let isOverloaded = conditions.contains { $0.node == member.node && $0.has(.overloaded) }
             return Problem(
-                .nodeUnreachable, "no status from \(member.clientAddress): \(error.text)", next: error.nextStep)
+                .nodeUnreachable, "no status from \(member.clientAddress): \(error.text)",
+                next: isOverloaded ? "it is overloaded; give it more processor time" : error.nextStep)
         }
         let error = Self.mostSpecific(failing.compactMap { $0.link(to: member.node)?.error })
         let names = (failing.count == 1 ? "node " : "nodes ") + failing.map { "\($0.node)" }.joined(separator: ", ")

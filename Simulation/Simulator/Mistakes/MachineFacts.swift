@@ -12,6 +12,7 @@ extension SimulatedNode {
         let directory: Incarnation
         let hasData: Bool
         let batch: UInt64
+        let lastEntry: (index: LogIndex, term: Term)
         let membership: Membership
         let isLeader: Bool
         let hasLeader: Bool
@@ -28,7 +29,8 @@ extension SimulatedNode {
         running?.inPlace {
             Facts(
                 cluster: $0.cluster, directory: $0.directory.incarnation, hasData: $0.isInitialized,
-                batch: $0.journal.lastSyncedBatch, membership: $0.raft.membership, isLeader: $0.isLeader,
+                batch: $0.journal.lastSyncedBatch, lastEntry: ($0.raft.log.lastIndex, $0.raft.log.lastTerm),
+                membership: $0.raft.membership, isLeader: $0.isLeader,
                 hasLeader: $0.raft.leader != nil, hasFault: $0.raft.isStopped,
                 mayGrant: $0.appliedIndex > .zero && $0.machine.quarantineRemaining == .zero)
         }

@@ -146,6 +146,7 @@ struct MistakeOracle {
         let nodes = world.nodesWithData
         witnessLedger.sample(nodes.filter { $0.node !== world.spare && isIntact($0.facts.directory) }, world)
         sampleExcuses(world)
+        sampleLostHistories(nodes)
         for node in world.ownMachines {
             let isDeclared = nodes.contains { $0.node.lists(node) && world.connects($0.node, node) }
             declaredSince[node.processIndex] = isDeclared ? declaredSince[node.processIndex] ?? world.now : nil
@@ -161,6 +162,18 @@ struct MistakeOracle {
     mutating func sampleExcuses(_ world: World) {
         sampleWatches(world)
         if !restored.isEmpty { sampleRivals(world.nodesWithData, world) }
+    }
+
+    /// Suppose that a majority was rolled back unseen, and uses a term again. A node with entries from the first use can then
+    /// follow the new leader and keep these entries. It has a second history, like a node with damaged memory.
+    private mutating func sampleLostHistories(_ nodes: [World.RunningNode]) {
+        for (_, leader) in nodes where leader.isLeader && excuses.contains(.unseenRollback(leader.cluster)) {
+            for (_, facts) in nodes where facts.cluster == leader.cluster && !damaged.contains(facts.directory) {
+                let isAheadOfLeader =
+                    facts.lastEntry.term == leader.lastEntry.term && facts.lastEntry.index > leader.lastEntry.index
+                if isAheadOfLeader { damaged.append(facts.directory) }
+            }
+        }
     }
 
     private mutating func sampleWatches(_ world: World) {

@@ -82,6 +82,18 @@ final class FailoverTests: XCTestCase {
         XCTAssertEqual(map[new], 2)
     }
 
+    func testFleetMustHoldAgainAMinuteAfterALongPause() {
+        let pause = Fault(number: 1, kind: .pause, at: 0, lasts: 20_000, target: .leader)
+        let cases: [(holders: Int, time: Int, properties: [Int])] = [
+            (9, 79_999, []), (9, 80_000, [55]), (10, 80_000, []),
+        ]
+        forEachCase(cases) { holders, time, properties in
+            var findings = Findings()
+            FailoverFigures(fault: pause, clients: 10, holders: holders).checkRecovery(at: time, &findings)
+            XCTAssertEqual(findings.violations.map(\.property), properties)
+        }
+    }
+
     func testFiguresAreChecked() {
         let cases: [(losses: Int, elections: Int, dials: Int, properties: [Int])] = [
             (0, 1, 30, [Int]()), (1, 1, 30, [46]), (0, 2, 30, [47]), (0, 1, 31, [48]),

@@ -51,7 +51,7 @@ final class FailoverScene {
         }
         finished.append(figures)
         figures.check(&world.findings)
-        figures.checkRecovery(at: milliseconds, &world.findings)
+        if world.violations.isEmpty { figures.checkRecovery(at: milliseconds, &world.findings) }
     }
 
     /// Adds a client, and schedules the next. All share one machine, because each pair of machines has a path.

@@ -5,6 +5,9 @@ import LeaseholdBase
 package struct FailoverPlan: Codable, Hashable, Sendable {
     /// The most clients.
     package static let maxClients = 500_000
+    /// How many real clients without TLS three nodes keep in calm, for each percent of a core. It was measured with
+    /// clients that repeated a renewal after a second: they kept their leases at 5,600, and lost them at 6,000.
+    static let capacityPerPercent = 5_600
     /// A longer pause of the nodes may cost leases.
     static let toleratedPause = 3_000
     /// This long after the end of a fault, all clients must hold their leases again.
@@ -42,12 +45,12 @@ extension Plan {
         snapshots = nil
     }
 
-    /// Creates a plan of the profile `failover`: 100 to 200 clients that stand for thousands.
+    /// Creates a plan of the profile `failover`: a few hundred clients that stand for thousands.
     init(failoverSeed seed: UInt64) {
         var random = SeededChoices(seed: seed).randomSource(.plan)
         let clients = random.integer(in: 100...200)
         if random.chance(1, in: 2) {
-            self.init(seed: seed, clientsAtHalfOfTheCapacity: clients, &random)
+            self.init(atHalfOfTheCapacity: seed, &random)
             return
         }
         var processor = ProcessorPlan()
@@ -64,13 +67,15 @@ extension Plan {
         faultDuration -= 30_000
     }
 
-    /// Creates a plan in which renewals need half of the leader's processor time. First comes a fault that must cost no
+    /// Creates a plan with half of the clients that three nodes can serve. First comes a fault that must cost no
     /// lease. Then all nodes pause for longer than the TTL, so that the whole fleet acquires again at once.
-    private init(seed: UInt64, clientsAtHalfOfTheCapacity clients: Int, _ random: inout RandomSource) {
+    private init(atHalfOfTheCapacity seed: UInt64, _ random: inout RandomSource) {
         var processor = ProcessorPlan()
-        processor.percent = random.integer(in: 2...5)
+        // A full turn then takes about 100 ms, the longest wait for a processor that the manual tolerates.
+        processor.percent = 8
+        processor.clientWeight = 64
+        let clients = FailoverPlan.capacityPerPercent * processor.percent / 2 / processor.clientWeight
         let fleet = FailoverPlan(clients: clients)
-        processor.clientWeight = processor.capacityOfThreeNodes(ttl: fleet.ttl) / 2 / clients
         self.init(seed: seed, nodes: 3, failoverClients: clients, processor)
         let all = Fault.Target.processIndices([0, 1, 2])
         faultDuration = fleet.settledAt + fleet.ttl + random.integer(in: 0...5_000)

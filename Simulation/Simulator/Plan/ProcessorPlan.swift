@@ -13,15 +13,6 @@ package struct ProcessorPlan: Codable, Hashable, Sendable {
     /// Converts a limit on real clients into one on simulated clients.
     func scaled(_ limit: Int) -> Int { max(1, limit / clientWeight) }
 
-    /// How many real clients without TLS the leader can serve in calm. It handles all their renewals, and has a third
-    /// of their connections.
-    /// - Parameter ttl: In milliseconds.
-    func capacityOfThreeNodes(ttl: Int) -> Int {
-        let renewalCost = ProcessorCosts.frame + (ProcessorCosts.read + ProcessorCosts.write) / 3
-        let renewalInterval = ttl / 3 * 1_000_000
-        return renewalInterval * percent / 100 / Int(renewalCost)
-    }
-
     /// The valid ranges in a replay file.
     var rangeChecks: [RangeCheck] {
         [

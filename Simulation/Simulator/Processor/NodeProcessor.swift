@@ -16,9 +16,7 @@ final class NodeProcessor {
     private var appliedIndex: LogIndex
     /// The processor time that both threads have used.
     var usedTime = Nanoseconds.zero
-
-    /// The connections that wait in the kernel until the server accepts them.
-    private static let maxBacklog = 4_096
+    private var listenQueueLength = OverloadDetector.longListenQueue
 
     init(_ plan: ProcessorPlan, of node: SimulatedNode, appliedIndex: LogIndex, _ world: World) {
         (self.plan, self.node, self.appliedIndex) = (plan, node, appliedIndex)
@@ -29,7 +27,7 @@ final class NodeProcessor {
     var hasInput: Bool { !ready.isEmpty || handshakes?.hasFinishedSteps == true }
 
     /// Whether the kernel drops the connection requests of clients.
-    var isBacklogFull: Bool { ready.backlogCount >= plan.scaled(Self.maxBacklog) }
+    var isBacklogFull: Bool { ready.backlogCount >= plan.scaled(listenQueueLength) }
 
     /// Replaces the input that has arrived with the input that the replica gets in this turn.
     func poll(_ inputs: inout [ProcessInput], _ world: World) {
@@ -39,6 +37,7 @@ final class NodeProcessor {
         handshakes?.handleFinishedSteps(into: &inputs, world)
         let polled = ready.poll(plan, now: now)
         node.running?.replica.holders.isBehindWithRenewals = ready.overload.isBehindWithRenewals(now: now)
+        listenQueueLength = ready.overload.listenQueueLength(now: now)
         for arrived in polled {
             var hasRead = false
             for input in arrived {

@@ -12,12 +12,10 @@ struct ReadyConnections {
     private var normal = Deque<Int>()
     private var holders = Deque<(index: Int, since: MonotonicTime)>()
     private var newcomers = Deque<Int>()
-    private var backlog = Deque<Int>()
+    private var backlog = Deque<(index: Int, since: MonotonicTime)>()
     private(set) var overload = OverloadDetector()
 
     private static let listenerIndex = 1
-    /// The server's limit.
-    private static let maxAcceptsPerTurn = 64
 
     var isEmpty: Bool { normal.isEmpty && holders.isEmpty && newcomers.isEmpty }
     var backlogCount: Int { backlog.count }
@@ -29,7 +27,7 @@ struct ReadyConnections {
         guard inputs[index].count == 1 else { return }
         if case .accepted(_, .client, _) = input {
             if backlog.isEmpty { newcomers.append(Self.listenerIndex) }
-            return backlog.append(index)
+            return backlog.append((index, now))
         }
         switch input.connection.map(priority) ?? .normal {
         case .normal: normal.append(index)
@@ -53,10 +51,15 @@ struct ReadyConnections {
                 polled.append(index)
                 continue
             }
-            for _ in 0..<plan.scaled(Self.maxAcceptsPerTurn) {
-                if let accepted = backlog.popFirst() { polled.append(accepted) }
+            for _ in 0..<plan.scaled(HolderPriority.acceptsPerTurn(besideHolders: holderCount * plan.clientWeight)) {
+                if let accepted = backlog.popFirst() { polled.append(accepted.index) }
             }
-            if !backlog.isEmpty { newcomers.append(index) }
+            guard let next = backlog.first else {
+                overload.recordEmptyListenQueue()
+                continue
+            }
+            overload.recordDelayedAccept((now - next.since, now))
+            newcomers.append(index)
         }
         return polled.map { exchange(&inputs[$0], with: []) }
     }

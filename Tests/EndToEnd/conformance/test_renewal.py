@@ -116,7 +116,8 @@ def test_rule06_two_clients_pause_for_different_times(lab):
 def test_rule06_attempts_at_silent_nodes_slow_down(lab):
     proxy = lab.proxy()
     proxy.silence()
-    lab.start(proxy.addresses, timeout=30).send("get", name=lab.name)
+    # With several endpoints, a client also skips those that have an open attempt.
+    lab.start(proxy.addresses[:1], timeout=30).send("get", name=lab.name)
     # A busy machine can only lower the count. An attempt each second gives 20.
     time.sleep(20)
     assert len(proxy.connections) < 17, f"{len(proxy.connections)} connections in 20 s"

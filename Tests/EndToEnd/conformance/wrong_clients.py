@@ -115,7 +115,7 @@ WRONG_CLIENTS = [
         "rule05_repeats_an_open_attempt",
         "rule05_slow_node_has_one_open_attempt",
         "attempts at the slow node",
-        [(REQUESTS, "if now < request.open_until(replaced):", "if False:")],
+        [(REQUESTS, "if self._is_next_endpoint_awaited(request, now):", "if False:")],
     ),
     WrongClient(
         "rule05_acquires_at_a_silent_node",

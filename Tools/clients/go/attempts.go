@@ -34,7 +34,9 @@ type attempt struct {
 
 // startAttempt sends m. A response arrives on ended only after the delay, unless the deadline is near.
 func (c *Client) startAttempt(ctx context.Context, index int, m message, delay time.Duration, ended chan<- *attempt) *attempt {
-	ctx, cancel := context.WithCancel(ctx)
+	end, hasDeadline := ctx.Deadline()
+	// The attempt may outlive its request.
+	ctx, cancel := context.WithCancel(c.running)
 	a := &attempt{endpoint: index, sentAt: c.now(), cancel: cancel}
 	// An attempt counts as sent as soon as it has a connection. The transport can still write after a cancellation, so
 	// an attempt that was reported as unsent closes the connection first.
@@ -47,7 +49,7 @@ func (c *Client) startAttempt(ctx context.Context, index int, m message, delay t
 		var resp *http.Response
 		if resp, a.failure = c.endpoints[index].open(httptrace.WithClientTrace(ctx, trace), m); a.failure == nil {
 			a.response, a.failure = c.endpoints[index].read(resp)
-			if end, ok := ctx.Deadline(); !ok || time.Until(end) > 2*delay {
+			if !hasDeadline || time.Until(end) > 2*delay {
 				_ = sleep(ctx, delay)
 			}
 		}
@@ -68,12 +70,19 @@ func (a *attempt) end() (wasSent bool) {
 	return wasSent
 }
 
+// isAwaited reports whether a node may still answer an attempt. Another one would only queue behind it.
+func (c *Client) isAwaited(endpoint int, r *request, inFlight []*attempt) bool {
+	// A single endpoint may be a load balancer, which leads to several nodes.
+	return len(c.endpoints) > 1 && slices.ContainsFunc(inFlight, func(a *attempt) bool {
+		return a.endpoint == endpoint && r.timeToFinish(a, c.now()) > 0
+	})
+}
+
 // replacedAttempt returns the attempt that has to end before another one starts at an endpoint, or nil.
 func (r *request) replacedAttempt(inFlight []*attempt, endpoint, endpointCount int) *attempt {
 	isRenewal := r.patience > 0
 	sameEndpoint := slices.IndexFunc(inFlight, func(a *attempt) bool { return a.endpoint == endpoint })
 	switch {
-	// A single endpoint may be a load balancer, which leads to several nodes.
 	case isRenewal && sameEndpoint >= 0 && endpointCount > 1:
 		return inFlight[sameEndpoint]
 	case len(inFlight) < maxAttemptsInFlight:
@@ -101,6 +110,9 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		timer      = time.NewTimer(max(r.patience, r.silence+r.hold))
 		earlyTimer <-chan time.Time
 	)
+	if end, ok := ctx.Deadline(); ok {
+		r.deadline = c.now() + time.Until(end)
+	}
 	if r.firstEndpoint != nil {
 		first = *r.firstEndpoint
 	}
@@ -134,11 +146,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			isSuspect[index] = false
 			c.endpoints[index].closeIdleConnections()
 		}
-		parent := ctx
-		if r.patience > 0 {
-			parent = c.running // The attempt may outlive its request.
-		}
-		latest = c.startAttempt(parent, index, c.nextMessage(r, started == 0), delay, ended)
+		latest = c.startAttempt(ctx, index, c.nextMessage(r, started == 0), delay, ended)
 		inFlight = append(inFlight, latest)
 		started++
 	}
@@ -152,9 +160,10 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	defer func() {
 		timer.Stop()
 		for _, a := range slices.Clone(inFlight) {
-			if r.patience > 0 && r.isAnswered && a.state.Load() == attemptSent {
+			if r.isAnswered && a.state.Load() == attemptSent {
 				// Closing the connection would cost a slow node another handshake.
 				time.AfterFunc(r.timeToFinish(a, c.now()), a.cancel)
+				r.isUnresolved = r.isChange
 			} else {
 				finish(a, false)
 			}
@@ -172,13 +181,19 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			if started == 1 && len(inFlight) == 1 && c.early.spend() {
 				silent++
 				start(earlyAnswerDelay)
-				timer.Reset(r.allowedSilence(silent))
+				timer.Reset(r.allowedSilence(silent, c.now()))
 			}
 		case <-timer.C:
 			if slices.Contains(inFlight, latest) {
 				// If this connection is dead, the idle ones may be dead too.
 				isSuspect[latest.endpoint] = true
 				silent++
+				if silent == maxAttemptsInFlight {
+					// A NAT gateway may have forgotten all connections. There is no time to try each one.
+					for index := range isSuspect {
+						isSuspect[index] = true
+					}
+				}
 				failure := c.endpoints[latest.endpoint].silenceError()
 				if failures.lacksQuorum(latest.endpoint) {
 					failure = failures[latest.endpoint] // The refusal can take longer than the allowed silence.
@@ -193,14 +208,14 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				timer.Reset(minSilence)
 				continue
 			}
-			if open := r.replacedAttempt(inFlight, (first+started)%count, count); open != nil && r.timeToFinish(open, c.now()) > 0 {
+			if c.isAwaited((first+started)%count, r, inFlight) {
 				latest = nil
 				started++
 				scheduleNext()
 				continue
 			}
 			start(0)
-			timer.Reset(r.allowedSilence(silent))
+			timer.Reset(r.allowedSilence(silent, c.now()))
 		case a := <-ended:
 			if !slices.Contains(inFlight, a) {
 				continue

@@ -60,7 +60,7 @@ func TestClientStaysAtItsNodeAfterAStallOfTheCluster(t *testing.T) {
 }
 
 func TestOnlyTheFirstSilenceIsShortAndOnlyWithSeveralEndpoints(t *testing.T) {
-	for first, endpoints := range map[time.Duration][]string{minEarlySilence: {"a", "b"}, time.Second: {"a"}} {
+	for first, endpoints := range map[time.Duration][]string{minEarlySilence: {"a", "b", "c"}, time.Second: {"a"}} {
 		simulateAt(t, endpoints, func(t *testing.T, client *Client, f *fakeCluster) {
 			client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
 				f.on("update", fakeReply{})

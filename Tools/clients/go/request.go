@@ -20,6 +20,8 @@ type request struct {
 	slots semaphore
 	// timeout defaults to that of the client.
 	timeout time.Duration
+	// deadline is when the attempts end, because of the timeout or the context. It is set before the first one.
+	deadline instant
 	// silence is the time without a response after which the next attempt starts. The default is maxSilence.
 	silence time.Duration
 	// patience is the least time for which a renewal waits for a node, and 0 for other requests (rule 5).
@@ -110,13 +112,17 @@ func (c *Client) send(ctx context.Context, r *request) error {
 }
 
 // allowedSilence returns how long the next attempt may be silent, after so many others were.
-func (r *request) allowedSilence(silentAttempts int) time.Duration {
-	return max(r.patience, nextSilence(r.silence, r.ttl, silentAttempts))
+func (r *request) allowedSilence(silentAttempts int, now instant) time.Duration {
+	return max(min(r.patience, (r.deadline-now)/2), nextSilence(r.silence, r.ttl, silentAttempts))
 }
 
-// timeToFinish returns for how much longer a renewal leaves an attempt open. Other requests have no such time.
+// timeToFinish returns for how much longer an attempt may stay open. With a TTL of 15 s, both kinds of request allow 7.5 s.
 func (r *request) timeToFinish(a *attempt, now instant) time.Duration {
-	return a.sentAt + r.patience*5/2 - now
+	if r.patience > 0 {
+		return a.sentAt + r.patience*5/2 - now
+	}
+	// The connection may be dead, so a new one needs a part of the timeout.
+	return a.sentAt + min(r.silence*15/2, (r.deadline-a.sentAt)/4*3) - now
 }
 
 // finishNumber lets the cluster forget the request, if it has an ID.

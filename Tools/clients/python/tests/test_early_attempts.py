@@ -43,7 +43,7 @@ class RequestTests(WorldTest):
         self.assertEqual([attempt.endpoint for attempt in world.attempts[-3:]], [0, 1, 0])
 
     def test_only_the_first_silence_is_short_and_only_with_several_endpoints(self):
-        for endpoints, silence in [(2, 0.25), (1, 1.0)]:
+        for endpoints, silence in [(3, 0.25), (1, 1.0)]:
             self.world = World(endpoints)
             self.close(self.hold())
             self.world.set_all(self.world.silent)

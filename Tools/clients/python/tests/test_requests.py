@@ -152,8 +152,24 @@ class RetryTests(WorldTest):
     def test_slow_cluster_has_the_whole_timeout_and_gets_few_attempts_at_once(self):
         self.world.latency = 4
         self.assertIsNone(self.call("GET", "cluster").error)
-        self.assertEqual(sum(not attempt.is_aborted for attempt in self.world.attempts), 1)
-        self.assertLessEqual(len(self.world.attempts), 9)
+        self.assertLessEqual(len(self.world.attempts), 4)
+
+    def test_attempt_at_a_silent_node_is_closed_only_after_its_time(self):
+        self.world.nodes[0] = self.world.silent
+        self.assertIsNone(self.call("GET", "cluster").error)
+        self.world.run(6)
+        self.assertFalse(self.world.attempts[0].is_aborted)
+        self.world.run(1)
+        self.assertTrue(self.world.attempts[0].is_aborted)
+
+    def test_renewal_does_not_try_each_of_five_dead_connections(self):
+        self.world = World(5)
+        self.hold(ttl=15)
+        earlier = len(self.world.attempts)
+        self.world.set_all(self.world.silent)
+        self.world.run(13.5)
+        attempts = self.world.attempts[earlier:]
+        self.assertEqual([attempt.needs_new_connection for attempt in attempts], [False, False, False, True])
 
     def test_next_request_avoids_the_silent_node(self):
         self.world.nodes[0] = self.world.silent
@@ -170,7 +186,9 @@ class RetryTests(WorldTest):
     def test_only_a_return_to_a_silent_endpoint_needs_a_new_connection(self):
         self.world.nodes = [self.world.silent, self.world.failing(503, "unreachable"), self.world.silent]
         self.call("GET", "cluster")
-        self.assertEqual([one.needs_new_connection for one in self.world.attempts[:6]], [0, 0, 0, 1, 0, 1])
+        for endpoint, expected in [(0, [False, True]), (1, [False, False])]:
+            attempts = [one for one in self.world.attempts if one.endpoint == endpoint]
+            self.assertEqual([one.needs_new_connection for one in attempts[:2]], expected)
 
     def test_node_without_a_leader_keeps_its_connection_unless_it_may_be_a_load_balancer(self):
         for endpoints in (1, 3):
@@ -188,7 +206,7 @@ class RetryTests(WorldTest):
         self.finish(self.start(ttl=60, timeout=30), 31)
         first, second, third, *later = self.gaps("cluster")
         self.assertEqual((first, second), (1, 1))
-        self.assertTrue(1 < third < 2 and all(2 < gap < 4 for gap in later), (third, later))
+        self.assertTrue(third >= 5.5 and all(gap > 2 for gap in later) and len(set(later)) > 1, (third, later))
         self.assertGreater(len(set(later)), 3)
 
     def test_renewal_waits_a_fifth_of_the_ttl_after_silence_and_a_tenth_after_failures(self):

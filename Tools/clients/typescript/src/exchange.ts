@@ -141,6 +141,10 @@ export class Exchange<T> {
       // What has cut one connection has often cut the idle ones too.
       this.#suspects.add(previous.index);
       this.#silentAttempts++;
+      if (this.#silentAttempts === MAX_ATTEMPTS_IN_FLIGHT) {
+        // A NAT gateway may have forgotten all connections. There is no time to try each one.
+        for (const index of endpoints.keys()) this.#suspects.add(index);
+      }
       this.#record(previous, silenceError(previous.endpoint.address), sentAt - previous.sentAt < REFUSAL_MS);
     }
     const isFirst = this.#lastIndex === undefined;
@@ -157,18 +161,21 @@ export class Exchange<T> {
       return;
     }
     this.#lastIndex = index;
-    const replaced = this.#replacedFlight(index);
-    if (replaced && sentAt < this.#openUntil(replaced)) {
+    // Another attempt would only queue behind an open one. But a single endpoint may be a load balancer.
+    const isAwaited = this.#flights.some((flight) => flight.index === index && sentAt < this.#openUntil(flight));
+    if (isAwaited && endpoints.length > 1) {
       this.#latest = undefined;
       this.#tryNextEndpoint();
       return;
     }
+    const replaced = this.#replacedFlight(index);
     if (replaced && this.#land(replaced)) this.#abort([replaced]);
     if (this.#suspects.delete(index)) endpoint.closeIdleConnections();
     // Backs off once each further attempt would close another one. The nodes may be slow because of handshakes.
     const doublings = this.#silentAttempts + 2 - MAX_ATTEMPTS_IN_FLIGHT;
     const silenceMs = silenceBackoff(doublings, this.#options.silenceMs, this.#options.ttlMs);
-    const { patienceMs = 0, holdMs = 0 } = this.#options;
+    const { deadline, holdMs = 0 } = this.#options;
+    const patienceMs = Math.min(this.#options.patienceMs ?? 0, (deadline - sentAt) / 2);
     try {
       const flight = { attempt: endpoint.send(this.#options.message(isFirst)), endpoint, index, sentAt };
       this.#latest = flight;
@@ -192,16 +199,18 @@ export class Exchange<T> {
   #replacedFlight(index: number): Flight | undefined {
     const isRenewal = this.#options.patienceMs !== undefined;
     const atSameEndpoint = this.#flights.find((flight) => flight.index === index);
-    // A single endpoint may be a load balancer, which leads to several nodes.
     if (isRenewal && atSameEndpoint && this.#network.endpoints.length > 1) return atSameEndpoint;
     if (this.#flights.length < MAX_ATTEMPTS_IN_FLIGHT) return;
     // Other requests keep their oldest attempt, so that a slow cluster has the whole timeout to answer.
     return this.#flights[isRenewal ? 0 : 1];
   }
 
-  /** Returns until when a renewal leaves an attempt open. Other requests have no such time. */
+  /** Returns until when an attempt may stay open. With a TTL of 15 s, both kinds of request allow 7.5 s. */
   #openUntil({ sentAt }: Flight): number {
-    return sentAt + 2.5 * (this.#options.patienceMs ?? 0);
+    const { deadline, patienceMs, silenceMs } = this.#options;
+    if (patienceMs !== undefined) return sentAt + 2.5 * patienceMs;
+    // The connection may be dead, so a new one needs a part of the timeout.
+    return sentAt + Math.min(7.5 * silenceMs, 0.75 * (deadline - sentAt));
   }
 
   /** Closing the connection of such an attempt would cost a slow node another handshake. */
@@ -276,6 +285,7 @@ export class Exchange<T> {
     const kind = classify(error, status);
     if (kind === "conclusive" || kind === "final") {
       this.#record(flight, error);
+      if (kind === "conclusive") this.#letSentAttemptsFinish();
       this.#fail(error);
       if (kind === "conclusive") {
         this.mayTakeEffect = false;

@@ -57,7 +57,7 @@ export function silenceFor(ttlMs: number): number {
   return Math.max(50, Math.min(1000, ttlMs / 10));
 }
 
-/** That time for a renewal. More attempts would add to the load of a cluster that is only slow. */
+/** How long a renewal waits for a node. More attempts would add to the load of a cluster that is only slow. */
 export function patienceFor(ttlMs: number, validForMs = Infinity): number {
   return Math.max(50, Math.min(MAX_PATIENCE_MS, ttlMs / 5, validForMs / 3));
 }

@@ -135,7 +135,7 @@ export class Renewer {
     try {
       const validUntil = Math.max(...batch.map((tenure) => tenure.validUntil));
       const patienceMs = patienceFor(request.ttlMs, validUntil - clock.now());
-      const deadline = clock.now() + Math.max(RENEWAL_TIMEOUT_MS, 4 * patienceMs);
+      const deadline = Math.min(validUntil, clock.now() + Math.max(RENEWAL_TIMEOUT_MS, 4 * patienceMs));
       const options = { patienceMs, deadline, beforeAttempt, onFailure };
       const { value: results, sentAt } = await this.#requests.send({ ...request, ...options });
       const now = clock.now();

@@ -41,7 +41,7 @@ test("a client leaves a silent node, but stays after a stall of the cluster", as
 });
 
 test("only the first silence is short, and only with several endpoints", async () => {
-  for (const nodes of [[0, 1], [0]]) {
+  for (const nodes of [[0, 1, 2], [0]]) {
     const { clock, sent, session, warnings } = fakeSession(() => (sent.length === 1 ? {} : SILENT), { nodes });
     await session.requests.send(change);
     const outcome = observe(session.requests.send(change));

@@ -53,7 +53,7 @@ test("a node without a leader keeps its connection, unless it may be a load bala
 test("only a return to a silent endpoint needs a new connection", async () => {
   const { clock, closed, session } = fakeSession(() => SILENT);
   observe(session.requests.send(change));
-  await clock.advance(2999);
+  await clock.advance(7499);
   assert.deepEqual(closed, []);
   await clock.advance(1001);
   assert.deepEqual(closed, [0]);

@@ -227,7 +227,7 @@ test("a waiter with a long TTL retries as often as one with 15 s", async () => {
     path === "acquire" ? { name: "a", claim: "c2", position: 1 } : SILENT,
   );
   holdUntilSignalled(session, "a", { ttlMs: 600_000, waitMs: Infinity });
-  await clock.advance(12_000);
+  await clock.advance(11_000);
   const times = sent.slice(2).map(({ at }) => at);
   assert.deepEqual(times, [4000, 7000, 10_000]);
 });

@@ -169,7 +169,7 @@ class Claim:
 
     @property
     def patience(self) -> float:
-        """That time for a renewal. More attempts would add to the load of a cluster that is only slow."""
+        """For how many seconds a renewal waits for a node. More attempts would add to the load of a slow cluster."""
         return min(MAX_PATIENCE, self.renewal_ttl / 5)
 
     @property

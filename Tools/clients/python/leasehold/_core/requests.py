@@ -146,8 +146,11 @@ class Request:
         on_result(result, now)
 
     def open_until(self, attempt: Attempt) -> float:
-        """Returns until when a renewal leaves an attempt open. Other requests have no such time."""
-        return attempt.started_at + 2.5 * self.patience
+        """Returns until when an attempt may stay open. With a TTL of 15 s, both kinds of request allow 7.5 s."""
+        if self.patience:
+            return attempt.started_at + 2.5 * self.patience
+        # The connection may be dead, so a new one needs a part of the timeout.
+        return attempt.started_at + min(7.5 * self.silence, 0.75 * (self.deadline - attempt.started_at))
 
     @property
     def id(self) -> str:
@@ -197,7 +200,7 @@ class RequestTable:
         self._requests: dict[Request, None] = {}
         self._request_by_attempt: dict[Attempt, Request] = {}
         self._timers: Timers[Request] = Timers()
-        #: The attempts that stay open although another node has answered their renewal.
+        #: The attempts that stay open although another node has answered their request.
         self._finishing: Timers[Attempt] = Timers()
         self._lanes: dict[str, _Lane] = collections.defaultdict(_Lane)
         self._early = EarlyAttempts()
@@ -322,9 +325,12 @@ class RequestTable:
             self._record_failure(request, silent, error, now)
             request.silent_attempts += 1
             request.suspect_endpoints.add(silent)
+            if request.silent_attempts == MAX_ATTEMPTS_IN_FLIGHT:
+                # A NAT gateway may have forgotten all connections. There is no time to try each one.
+                request.suspect_endpoints.update(range(len(self.endpoints)))
+        if self._is_next_endpoint_awaited(request, now):
+            return self._skip_endpoint(request, now)
         if replaced := self._replaced_attempt(request):
-            if now < request.open_until(replaced):
-                return self._skip_endpoint(request, now)
             self._abort(request, replaced)
         if request.is_probing and self.cluster.has_fresh_log_time(now) and not self._needs_survey(request):
             self._assign_number(request)
@@ -351,13 +357,20 @@ class RequestTable:
         silence, request.early_until = self._next_silence(request), -math.inf
         if is_first and self._allows_early_attempt(request):
             silence, request.early_until = self._early.first_silence(silence), now + silence
-        self._schedule(request, now + max(request.patience, silence + (request.hold if is_first else 0.0)))
+        patience = min(request.patience, (request.deadline - now) / 2)
+        self._schedule(request, now + max(patience, silence + (request.hold if is_first else 0.0)))
         self._request_by_attempt[attempt] = request
         self._effects.append(attempt)
 
+    def _is_next_endpoint_awaited(self, request: Request, now: float) -> bool:
+        """Whether that node may still answer an attempt. Another one would only queue behind it."""
+        endpoint = self._next_endpoint(request)
+        is_awaited = any(each.endpoint == endpoint and now < request.open_until(each) for each in request.attempts)
+        # A single endpoint may be a load balancer, which leads to several nodes.
+        return is_awaited and len(self.endpoints) > 1
+
     def _replaced_attempt(self, request: Request) -> Attempt | None:
         """Returns the attempt that has to end before the next one starts."""
-        # A single endpoint may be a load balancer, which leads to several nodes.
         if request.patience and len(self.endpoints) > 1:
             for attempt in request.attempts:
                 if attempt.endpoint == self._next_endpoint(request):
@@ -376,8 +389,16 @@ class RequestTable:
         return request.allows_early_attempt and len(self.endpoints) > 1 and not self._needs_survey(request)
 
     def _record_answer(self, request: Request, attempt: Attempt, now: float) -> None:
+        self._let_sent_attempts_finish(request, now)
         if self._allows_early_attempt(request):
             self._early.record_answer(now - attempt.started_at)
+
+    def _let_sent_attempts_finish(self, request: Request, now: float) -> None:
+        """Closing the connection of such an attempt would cost a slow node another handshake."""
+        for attempt in list(request.attempts):
+            if attempt.is_sent and now < request.open_until(attempt):
+                self._end_attempt(request, attempt, is_resolved=False)
+                self._finishing.set(attempt, request.open_until(attempt))
 
     def _next_silence(self, request: Request) -> float:
         """Backs off once each further attempt would close another one. The nodes may be slow because of handshakes."""
@@ -592,11 +613,6 @@ class RequestTable:
         request.report(Result(None, error, now), now)
 
     def _complete(self, request: Request, result: Result, now: float) -> None:
-        for attempt in list(request.attempts):
-            if attempt.is_sent and now < request.open_until(attempt):
-                # Closing the connection would cost a slow node another handshake.
-                self._end_attempt(request, attempt, is_resolved=True)
-                self._finishing.set(attempt, request.open_until(attempt))
         self.withdraw(request)
         self.release_number(request)
         request.report(result, now)

@@ -1,6 +1,5 @@
 """Many clients through the death of the leader. A failover must not cause the next one."""
 
-import contextlib
 import os
 import time
 
@@ -9,7 +8,7 @@ import pytest
 from harness.access import write_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.fleet import Fleet, disk_stalls, processor_limit
+from harness.fleet import Fleet, SlowNodes, disk_stalls, relative_speed
 from harness.secure_cluster import SecureCluster
 from harness.timing import say, wait_for
 
@@ -28,7 +27,7 @@ def leader_changes(cluster):
     return {node.id: node.said().count(" leads in term ") for node in cluster.running}
 
 
-def kill_leaders(cluster, kills, pause, before=lambda node: ()):
+def kill_leaders(cluster, kills, pause, start=lambda node: node.start()):
     """Kills the leader and restarts it, several times. Returns for each kill how many leaders were elected."""
     elections = []
     for _ in range(kills):
@@ -36,7 +35,7 @@ def kill_leaders(cluster, kills, pause, before=lambda node: ()):
         earlier = {number: count for number, count in leader_changes(cluster).items() if number != victim.id}
         victim.kill()
         cluster.leader(60, other_than=victim.id)
-        victim.start(before=before(victim))
+        start(victim)
         cluster.ready(60)
         time.sleep(pause)
         elections.append(max(leader_changes(cluster)[number] - count for number, count in earlier.items()))
@@ -46,7 +45,7 @@ def kill_leaders(cluster, kills, pause, before=lambda node: ()):
 def test_only_the_clients_of_a_dead_node_connect_again(stage):
     cluster = Cluster(stage, "fleet")
     leader = cluster.start()
-    fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), 300, "60s")
+    fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), 300, "30s")
     sockets = {node.id: len(os.listdir(f"/proc/{node.pid}/fd")) for node in cluster.running}
     assert min(sockets.values()) > 50, "the clients spread over all nodes"
     leader.kill()
@@ -99,34 +98,32 @@ def test_watch_benchmark_reports_why_it_cannot_begin(stage):
 @pytest.mark.alone
 @pytest.mark.timeout(900)
 @pytest.mark.skipif(os.geteuid() != 0, reason="control groups need root")
-@pytest.mark.parametrize(("cores", "kills"), [(0.5, 5), (0.25, 1)], ids=["half", "quarter"])
-def test_ten_thousand_tls_clients_lose_no_lease_on_slow_nodes(stage, cores, kills):
+def test_tls_clients_lose_no_lease_on_slow_nodes(stage):
+    # With a tenth of a core, the nodes can restore all second connections between two kills.
+    clients, kills = round(1_500 * relative_speed(stage)), 3
     cluster = SecureCluster(stage)
-    with contextlib.ExitStack() as stack:
-        limits = {number: stack.enter_context(processor_limit(number, cores)) for number in cluster.nodes}
-        stack.callback(lambda: [node.kill() for node in cluster.running])
-        for node in cluster.nodes.values():
-            node.start(before=limits[node.id])
-        cluster.init()
-        cluster.ready()
-        fleet = Fleet(worker(cluster), 10_000, "15s")
-        time.sleep(SECONDS_BETWEEN_KILLS / (2 * cores))
+    with SlowNodes(cluster, 0.1) as nodes:
+        fleet = Fleet(worker(cluster), clients, "15s")
+        time.sleep(SECONDS_BETWEEN_KILLS)
         with disk_stalls(cluster.directory) as stalls:
-            elections = kill_leaders(cluster, kills, SECONDS_BETWEEN_KILLS, lambda node: limits[node.id])
+            elections = kill_leaders(cluster, kills, SECONDS_BETWEEN_KILLS, nodes.start)
+        fleet.check_headroom()
         report = fleet.stop()
-    say(f"{cores} cores a node, {kills} kills: elections {elections}, {report}, seconds of disk stalls {stalls}")
+    say(f"elections {elections}, {report}, seconds of disk stalls {stalls}")
     assert report["lost"] == 0 and elections == [1] * kills
 
 
 @pytest.mark.nightly
 @pytest.mark.alone
 @pytest.mark.timeout(600)
-def test_thirty_thousand_clients_lose_no_lease(stage):
+def test_as_many_clients_as_the_machine_can_run_lose_no_lease(stage):
     # All clients have one address. Beyond 14,000 connections to one node, Linux searches long for each free port.
+    clients = min(30_000, round(7_500 * len(os.sched_getaffinity(0)) * relative_speed(stage)))
     cluster = Cluster(stage, "fleet", nodes=5)
     cluster.start()
-    fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), 30_000, "15s")
+    fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), clients, "15s")
     elections = kill_leaders(cluster, 1, 20)
+    fleet.check_headroom()
     report = fleet.stop()
     say(f"elections {elections}, {report}")
     assert report["lost"] == 0 and elections == [1]

@@ -3,6 +3,7 @@
 import dataclasses
 import fcntl
 import functools
+import json
 import os
 import shlex
 import shutil
@@ -41,6 +42,29 @@ def _compile(command, **options):
 
 def _build_golang(folder, top):
     _compile(["go", "build", "-buildvcs=false", "-o", folder / "driver"], cwd=top / DRIVERS.relative_to(TOP) / "go")
+
+
+def _build_fleet(folder, top):
+    """Lets the program choose source addresses. Thousands of clients also look less often for a suspension of the machine."""
+    changes = {
+        "client.go": [("new(net.Dialer)", "NewDialer()"), ("type dialFunc", "var NewDialer func() *net.Dialer\ntype dialFunc")],
+        "renewer.go": [("resumeCheckInterval = 100 ", "resumeCheckInterval = 5000 ")],
+    }
+    source = top / "Tools/clients/go"
+    for name, replacements in changes.items():
+        text = (source / name).read_text()
+        for old, new in replacements:
+            assert old in text, f"{name} no longer contains {old}"
+            text = text.replace(old, new)
+        (folder / name).write_text(text)
+    overlay = folder / "overlay.json"
+    overlay.write_text(json.dumps({"Replace": {str(source / name): str(folder / name) for name in changes}}))
+    command = ["go", "build", "-buildvcs=false", "-overlay", overlay, "-o", folder / "fleet"]
+    _compile(command, cwd=top / "Tests/EndToEnd/programs/fleet")
+
+
+def fleet_program():
+    return _built("fleet", _build_fleet) / "fleet"
 
 
 def _build_typescript(folder, top):

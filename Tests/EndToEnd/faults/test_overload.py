@@ -1,0 +1,122 @@
+"""Fleets of HTTP clients on nodes with little processor time. An overload must not feed itself."""
+
+import os
+import pathlib
+import time
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.fleet import HTTPFleet, SlowNodes, relative_speed
+from harness.gateway import paused
+from harness.load_plot import held_leases_svg
+from harness.secure_cluster import SecureCluster
+from harness.timing import say, wait_for
+
+pytestmark = [
+    pytest.mark.nightly,
+    pytest.mark.alone,
+    pytest.mark.timeout(600),
+    pytest.mark.skipif(os.geteuid() != 0, reason="control groups need root"),
+]
+
+#: On the reference machine, three nodes with this part of a core each keep so many leases in calm.
+CORES, CAPACITY = 0.025, 4_000
+TLS_CORES, TLS_CAPACITY = 0.1, 2_000
+TTL = 15
+
+
+@pytest.fixture(scope="module")
+def speed(module_stage):
+    speed = relative_speed(module_stage)
+    say(f"this machine has {speed:.2f} times the reference speed")
+    return speed
+
+
+@pytest.fixture
+def nodes(stage):
+    with SlowNodes(Cluster(stage, "overload", http=True), 0.5) as nodes:
+        yield nodes
+
+
+@pytest.fixture
+def line(stage, nodes):
+    return CommandLine(stage.binary, nodes.cluster.endpoints)
+
+
+@pytest.fixture
+def holders(nodes, line, speed):
+    """A calm fleet at half of the capacity."""
+    fleet = HTTPFleet(line, round(CAPACITY / 2 * speed), seconds=10)
+    fleet.await_all(60)
+    time.sleep(TTL / 3)
+    nodes.set_cores(CORES)
+    time.sleep(TTL / 3)
+    return fleet
+
+
+def test_no_lease_is_lost_through_a_killed_leader_and_a_pause(nodes, holders):
+    leader = nodes.cluster.leader(60)
+    leader.kill()
+    time.sleep(2)
+    nodes.start(leader)
+    time.sleep(TTL + 5)
+    with paused(*nodes.cluster.running):
+        time.sleep(3)
+    time.sleep(TTL + 5)
+    assert holders.lost == 0
+
+
+def test_no_lease_is_lost_through_a_rolling_restart(nodes, holders):
+    for node in nodes.cluster.running:
+        node.process.terminate()
+        node.exit_within(60)
+        time.sleep(2)
+        nodes.start(node)
+        time.sleep(10)
+    time.sleep(TTL)
+    assert holders.lost == 0
+
+
+def test_fleet_that_has_lost_all_leases_holds_again_within_a_minute(nodes, holders):
+    with paused(*nodes.cluster.running):
+        time.sleep(TTL + 5)
+        assert holders.held == 0
+    say(f"all hold again after {holders.await_all(60):.0f} s")
+
+
+def test_fleet_that_starts_at_once_holds_within_a_minute(nodes, line, speed):
+    nodes.set_cores(CORES)
+    say(f"all hold after {HTTPFleet(line, round(CAPACITY / 2 * speed), seconds=1).await_all(60):.0f} s")
+
+
+def test_fleet_with_tls_starts_at_once_without_a_loss(stage, speed):
+    cluster = SecureCluster(stage, http=True)
+    with SlowNodes(cluster, TLS_CORES):
+        fleet = HTTPFleet(cluster.line(cluster.client_identity("worker")), round(TLS_CAPACITY / 2 * speed), seconds=2)
+        # A client needs four handshakes of 3 ms, and the nodes spend up to three quarters of their time on them.
+        handshake_seconds = TLS_CAPACITY / 2 * 4 * 0.003 / (3 * TLS_CORES * 0.75)
+        say(f"all hold after {fleet.await_all(60 + handshake_seconds):.0f} s")
+        time.sleep(TTL)
+        assert fleet.lost == 0
+
+
+def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders):
+    """With a path in HELD_LEASES_PLOT, it writes the plot of the manual."""
+    capacity, fleets, points = 2 * holders.clients, [holders], [(0.5, 0.5, 0.5)]
+    for quarters in range(3, 9):
+        fleets.append(HTTPFleet(line, capacity // 4, seconds=10))
+        for _ in range(2 * TTL):
+            time.sleep(1)
+            held = sum(fleet.held for fleet in fleets)
+            assert held >= capacity / 2
+        say(f"load {quarters / 4}: {held} hold; the {holders.clients} earliest clients have lost {holders.lost} leases")
+        points.append((quarters / 4, held / capacity, holders.held / capacity))
+    if path := os.environ.get("HELD_LEASES_PLOT"):
+        pathlib.Path(path).write_text(held_leases_svg(points))
+    wait_for(lambda: "(overloaded)" in line.run("status")[1], 30, "the problem overloaded", interval=1)
+    for fleet in fleets[1:]:
+        fleet.stop()
+    holders.await_all(60)
+    wait_for(lambda: "no problems" in line.run("status")[1], 60, "the end of the overload", interval=1)

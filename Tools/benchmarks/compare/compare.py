@@ -33,6 +33,7 @@ SCENARIOS = {
     "catch-up": scenarios.catch_up,
     "starts": scenarios.starts,
     "idle": scenarios.idle,
+    "fleet": scenarios.fleet,
     "flood": scenarios.flood,
     "tls": scenarios.tls,
     "latency": scenarios.latency,

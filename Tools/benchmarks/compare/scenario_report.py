@@ -78,6 +78,10 @@ ROWS = {
         ("new_cluster", "New cluster, to the first write", format_time),
     ],
     "Idle, with one lease held": [("idle_syncs", "Syncs a second on each node", format_count)],
+    "1,000 holders with TLS": [
+        ("fleet_lease", "Processor time for a lease, each second", format_time),
+        ("fleet_start", "All start at once, until all hold", format_time),
+    ],
     "A Kubernetes renewal during another tenant's flood": [
         ("flood_median", "Median", format_time),
         ("flood_slowest", "Slowest", format_time),

@@ -24,6 +24,7 @@ from scenario_report import MAX_GAP
 
 FOLDER = BUILD / "compare"
 TTL, HOLDERS, SLOW_SYNC = 15, 10, 0.6
+FLEET = 1000
 #: Each client picks a node at random. In nine of ten rounds, one of six is connected to a given node.
 LIGHT_LOAD = {"count": 6, "pause": "20ms"}
 #: Without a deadline, etcd's library waits 7 s for a request that the old leader has lost.
@@ -321,6 +322,31 @@ def idle(lab, options):
             return {"idle_syncs": (sum(map(cluster.disks.sync_count, NODES)) - before) / len(NODES) / seconds}
 
     return in_parallel(trial, [[cluster] for cluster in lab.start_all(has_slow_disks=True, mostly_waits=True)])
+
+
+def fleet(lab, options):
+    def trial(cluster):
+        def processor_seconds():
+            return sum(map(processes.processor_seconds, cluster.processes.values()))
+
+        cluster.roles()
+        # Clients that have started together would renew together, which is less work.
+        with start_probe(cluster, mode="hold", count=FLEET, spread=f"{2 * TTL / 3}s") as holders:
+            holders.expect("granted")
+            time.sleep(TTL / 3)
+            before = processor_seconds()
+            time.sleep(seconds := 2 * TTL / 3)
+            figures = {"fleet_lease": (processor_seconds() - before) / seconds / FLEET}
+            assert holders.report() == 0, f"{cluster.name} has lost leases"
+        time.sleep(2)
+        began = boot_time()
+        with start_holders(cluster, FLEET):
+            return figures | {"fleet_start": boot_time() - began}
+
+    for number, name in enumerate(in_turns([name for name in lab.names if name != ZooKeeper.name], options)):
+        cluster = lab.start(name, lab.folder / str(number), has_tls=True)
+        yield name, trial(cluster)
+        cluster.stop()
 
 
 def tls(lab, options):

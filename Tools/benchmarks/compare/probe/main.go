@@ -35,6 +35,7 @@ var (
 	ttl       = flag.Duration("ttl", 15*time.Second, "the TTL of a lease or session")
 	pause     = flag.Duration("pause", 0, "the mean time between a release and the next acquire")
 	holdTime  = flag.Duration("hold", 0, "the time between a grant and its release")
+	spread    = flag.Duration("spread", 0, "the time over which the holders start")
 	deadline  = flag.Duration("deadline", time.Hour, "the timeout of an acquire with its release in etcd")
 	maxGap    = flag.Duration("max-gap", time.Minute, "how long a report waits for a client that makes no progress")
 
@@ -169,6 +170,7 @@ func hold(connect func() locker) {
 	granted, ended, verdicts := make(chan bool), make(chan bool), make(chan bool, *count)
 	for client := range *count {
 		go func(client int) {
+			time.Sleep(rand.N(*spread + 1))
 			isGranted := false
 			err := connect()(fmt.Sprint(*name, "-", client), func(isLost func() bool) {
 				isGranted = true

@@ -13,6 +13,14 @@ tests:
         exp_samples: [{labels: '{code="clock_wrong"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'leasehold_problems{job="leasehold", code="overloaded"}', values: 0x19 1x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdOverloaded, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdOverloaded", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'up{job="leasehold"}', values: 1x40}
       - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x19 0x20}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdNoLeader, exp_alerts: []}]

@@ -18,12 +18,19 @@ groups:
           description: "Read its log and start it. The next failure can stop the cluster."
       # The other codes have alerts of their own.
       - alert: LeaseholdProblem
-        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|client_expires|backup_failed|state_full"}) > 0
+        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|client_expires|backup_failed|state_full|overloaded"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "The cluster has the problem {{ $labels.code }}."
           description: "leasehold status names the node, the cause and the next step."
+      - alert: LeaseholdOverloaded
+        expr: max by (job) (leasehold_problems{code="overloaded"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node or a gateway lacks processor time for its clients."
+          description: "leasehold status names the node, and the work that it cannot keep up with. Give it more processor time, or use longer TTLs. Restart no node meanwhile."
       # The next three use the view of the leader. Without one, LeaseholdNoLeader fires.
       - alert: LeaseholdLowFailureTolerance
         expr: >-

@@ -97,7 +97,7 @@ WRONG_CLIENTS = [
         "rule05_renews_at_a_silent_node",
         "rule05_holder_leaves_a_silent_node",
         "was lost",
-        [(RENEWALS, "patience=patience", "patience=RENEWAL_TIMEOUT")],
+        [(RENEWALS, "silence=min(claim.silence for claim in batch)", "silence=RENEWAL_TIMEOUT")],
     ),
     WrongClient(
         "rule05_repeats_a_renewal_every_second",
@@ -207,7 +207,7 @@ WRONG_CLIENTS = [
         "rule09_waits_at_a_silent_node",
         "rule09_waiter_keeps_its_place_when_its_node_is_silent",
         "the waiter has lost its place",
-        [(CLAIMS, "silence=claim.silence,\n                hold=claim.hold,", "silence=RENEWAL_TIMEOUT, hold=claim.hold,")],
+        [(CLAIMS, "silence=claim.silence,\n                patience=", "silence=RENEWAL_TIMEOUT, patience=")],
     ),
     WrongClient(
         "rule09_candidate_gives_up_in_an_outage",

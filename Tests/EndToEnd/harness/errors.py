@@ -35,7 +35,7 @@ class Error:
 
     def native_response(self, request):
         correlation = request.data[wire.HEADER_BYTES :][:8]
-        return wire.frame(wire.ANSWER, correlation + bytes(12) + self.native_body)
+        return wire.frame(wire.ANSWER, correlation + bytes(8) + self.native_body)
 
 
 _CLASSES = ("final", "access", "busy", "unavailable", "unknown", "ended")

@@ -118,7 +118,7 @@ class Examination:
     def sent(self, call):
         """Records replies, acknowledgements and votes with what was synced when they were sent."""
         for kind, body in system_calls.frames(call.data):
-            if kind == wire.ANSWER and body[20:21] == bytes([wire.OUTCOME]):
+            if kind == wire.ANSWER and body[16:17] == bytes([wire.OUTCOME]):
                 if body[21] == 1:
                     # The claim ID of an acquire is the index of its log entry. A release has no index.
                     index = struct.unpack_from("<Q", body, 22)[0]

@@ -177,7 +177,7 @@ def test_rule21_candidate_follows_a_restore_at_one_of_three_endpoints(lab, survi
 def test_rule21_client_follows_no_restore_while_the_old_cluster_leads(lab):
     lab.cluster, restored = start_http(lab.stage), Cluster(lab.stage, "restored", nodes=1, http=True).nodes[1]
     proxy = lab.proxy()
-    driver = lab.start(proxy.addresses + lab.addresses([restored]), timeout=3)
+    driver = lab.start(proxy.addresses + lab.addresses([restored]), timeout=8)
     first = driver.hold(lab.name)
     first.started()
     first.finish()

@@ -70,6 +70,8 @@ struct Endpoint: Sendable {
     var forwardingPausedUntil = MonotonicTime.zero
     /// Failed attempts to forward, in a row.
     var forwardingFailures = 0
+    /// Whether its last answer to a renewal was a refusal.
+    var refusesRenewals = false
 
     /// Connections to the address have reached different nodes.
     var hasChangedNodes = false

@@ -79,8 +79,10 @@ extension ClientCore {
             context.counts.renewals += 1
             // The search has found another way to the leader. Further dials and pings would only delay the answer.
             let hasRoute = !isForwarded || connections.canForward(endpoint, now: context.now)
-            let isUntried =
-                endpoint != connections.renewalEndpoint && connections.endpoints[endpoint].forwardingFailures == 0
+            let hasFailed =
+                connections.endpoints[endpoint].forwardingFailures > 0
+                || connections.endpoints[endpoint].refusesRenewals
+            let isUntried = endpoint != connections.renewalEndpoint && !hasFailed
             if connections.patience > .zero, hasRoute, isUntried {
                 connections.demand.restartWait()
                 recordDemand(of: index)

@@ -97,7 +97,8 @@ def test_client_reconnects_while_its_certificate_hangs(stage):
     node, folder = cluster.start(), shutil.copytree(cluster.identity, f"{stage.directory}/copy")
     started = pathlib.Path(stage.directory, "started")
     script = f": >{started}; while [ -e {started} ]; do sleep .1; done"
-    command = [stage.binary, "run", "job", "--ttl", "10m", "--", "sh", "-c", script]
+    # A holder reconnects for its next renewal.
+    command = [stage.binary, "run", "job", "--ttl", "30s", "--", "sh", "-c", script]
     runner = processes.start(command, env=cluster.line(folder).environment)
     wait_for(started.exists, 30, "the command")
     with hanging_file(f"{folder}/tls.crt") as await_reader:

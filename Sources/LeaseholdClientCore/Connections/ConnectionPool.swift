@@ -523,7 +523,10 @@ struct ConnectionPool: Sendable {
         dialTiming.recordAnswer()
         (endpoints[index].reconnectAt, endpoints[index].reconnectCount) = (.never, 0)
         endpoints[index].forwardingFailures = 0
+        endpoints[index].refusesRenewals = false
     }
+
+    mutating func recordRefusedRenewal(at index: Int) { endpoints[index].refusesRenewals = true }
 
     /// Counts a reconnection that is due. The caller closes the connection.
     mutating func recordReconnection(_ index: Int, _ context: inout ClientContext) {

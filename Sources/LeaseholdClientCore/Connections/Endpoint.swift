@@ -70,7 +70,7 @@ struct Endpoint: Sendable {
     var forwardingPausedUntil = MonotonicTime.zero
     /// Failed attempts to forward, in a row.
     var forwardingFailures = 0
-    /// Whether its last answer to a renewal was a refusal.
+    /// Whether it has refused a renewal, and served no request since.
     var refusesRenewals = false
 
     /// Connections to the address have reached different nodes.

@@ -80,7 +80,6 @@ extension ClientCore {
     mutating func handleRenewal(_ index: Int, _ attempt: Attempt) {
         let handles = requests[index].renewedLeases
         guard context.statuses.count == handles.count else { return handleFailedRenewal(index, at: context.now) }
-        connections.endpoints[attempt.endpoint].refusesRenewals = false
         let isLate = requests[index].phase == .awaitingLateAnswer
         if isLate {
             // A successor that still waits for a node may be needless now. Its other leases are renewed again.

@@ -57,7 +57,7 @@ extension ClientCore {
             if requests[index].kind == .keepAlive {
                 let detail = refusal.message.isEmpty ? refusal.code.rawValue : refusal.message
                 record(EndpointFailure(.unconfirmed, detail), at: endpoint)
-                connections.endpoints[endpoint].refusesRenewals = true
+                connections.recordRefusedRenewal(at: endpoint)
             }
             if refusal.scope == .node {
                 if attempt.isForwarded, refusal.code == .notReady { handleForwardingFailure(of: endpoint) }

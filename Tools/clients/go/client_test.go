@@ -81,7 +81,7 @@ func TestLeasesShareRenewalsAndPassASilentNode(t *testing.T) {
 			calls.Go(func() {
 				time.Sleep(time.Duration(i) * 10 * time.Millisecond)
 				expectError(t, client.WithLease(t.Context(), fmt.Sprint(i), Options{}, func(context.Context, Lease) error {
-					time.Sleep(18 * time.Second)
+					time.Sleep(20 * time.Second)
 					return nil
 				}), nil)
 			})

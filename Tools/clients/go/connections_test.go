@@ -38,6 +38,7 @@ func TestOnlyEndpointGetsANewConnectionBecauseItMayBeALoadBalancer(t *testing.T)
 func TestFirstRenewalUsesTheConnectionOfTheAcquire(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		client.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error {
+			time.Sleep(time.Second) // The survey may still be dialing.
 			dials := f.dials.Load()
 			time.Sleep(6 * time.Second)
 			expect(t, "renewals", len(f.received("renew")), 1)

@@ -49,7 +49,10 @@ def test_only_the_clients_of_a_dead_node_connect_again(stage):
     sockets = {node.id: len(os.listdir(f"/proc/{node.pid}/fd")) for node in cluster.running}
     assert min(sockets.values()) > 50, "the clients spread over all nodes"
     leader.kill()
-    wait_for(lambda: sum(len(os.listdir(f"/proc/{node.pid}/fd")) for node in cluster.running) > 300, 30, "all clients again")
+    # Each client connects for its next renewal. The survivors keep their other files, except a few for the dead node.
+    other_files = (sum(sockets.values()) - 300) // 3
+    expected = 300 + 2 * other_files - 15
+    wait_for(lambda: sum(len(os.listdir(f"/proc/{node.pid}/fd")) for node in cluster.running) > expected, 30, "the clients")
     cluster.leader(other_than=leader.id)
     report = fleet.stop()
     assert report["clients"] == 300 and report["lost"] == 0

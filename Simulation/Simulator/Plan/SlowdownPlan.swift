@@ -52,6 +52,8 @@ extension Plan {
             plan[keyPath: kind] = SlowdownPlan.envelope[keyPath: kind] * factor * weight / weights.reduce(0, +)
         }
         (slowdown, core) = (plan, Array(0..<nodes))
+        // A leader with a wrong date must hand over, and that election would count as needless.
+        clocks.wallError = clocks.wallError.map { min($0, 1) }
         // Each new segment costs two more syncs, which is rare in production.
         (disk.segmentBytes, network.tailPerTenThousand) = (256 << 10, 0)
     }

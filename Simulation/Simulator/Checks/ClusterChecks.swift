@@ -59,6 +59,8 @@ final class ClusterChecks {
         /// belongs to this moment.
         var observedAt: UInt64
         var logTime: UInt64
+        /// The nanoseconds that the log clock has skipped since then, in the long turns of overloaded leaders.
+        var uncountedTime: UInt64 = 0
     }
 
     init(_ plan: Plan) {
@@ -125,6 +127,9 @@ final class ClusterChecks {
         }
         clockDrift.recordDisturbance(of: processIndices, nodeCount: nodeCount)
     }
+
+    /// A turn of the leader has taken this many nanoseconds longer than the log clock counts.
+    func recordBusyLeader(for time: UInt64) { healthyPeriodStart?.uncountedTime += time }
 
     /// Some node's clock was wrong until the given time; `.max` while it still is.
     func markClocksWrong(until time: UInt64) {
@@ -312,7 +317,8 @@ final class ClusterChecks {
                 since: since, observedAt: world.now, logTime: claims.logTime)
         }
         guard let began = healthyPeriodStart else { return }
-        let bounds = ClaimLedger.DelayBounds(world.plan, snapshotBytes: snapshots.largestByteCount)
+        var bounds = ClaimLedger.DelayBounds(world.plan, snapshotBytes: snapshots.largestByteCount)
+        bounds.commitAllowance += began.uncountedTime
         if claims.activeClaimCount > 0, world.now >= began.observedAt + bounds.electionAllowance {
             checkedTime.delays += passed
         }

@@ -16,6 +16,7 @@ final class NodeProcessor {
     private var appliedIndex: LogIndex
     /// The processor time that both threads have used.
     var usedTime = Nanoseconds.zero
+    private var turnBeganAt: UInt64 = 0
     private var listenQueueLength = OverloadDetector.longListenQueue
 
     init(_ plan: ProcessorPlan, of node: SimulatedNode, appliedIndex: LogIndex, _ world: World) {
@@ -32,6 +33,8 @@ final class NodeProcessor {
     /// Replaces the input that has arrived with the input that the replica gets in this turn.
     func poll(_ inputs: inout [ProcessInput], _ world: World) {
         let now = node.reading(at: world.now).monotonic
+        reportLongTurn(world)
+        turnBeganAt = world.now
         for input in inputs { ready.append(input, now: now, priority: priority) }
         inputs.removeAll(keepingCapacity: true)
         handshakes?.handleFinishedSteps(into: &inputs, world)
@@ -45,6 +48,13 @@ final class NodeProcessor {
                 if handshakes?.intercept(input, world) != true { inputs.append(input) }
             }
         }
+    }
+
+    /// To the log clock, a long turn of the leader is a pause like any other.
+    private func reportLongTurn(_ world: World) {
+        let noticedAt = turnBeganAt + world.maxUnnoticedStall
+        guard node.busyUntil > noticedAt, node.running?.inPlace({ $0.isLeader }) == true else { return }
+        world.checks.recordBusyLeader(for: node.busyUntil - noticedAt)
     }
 
     private func priority(of connection: ConnectionID) -> ReadyConnections.Priority {

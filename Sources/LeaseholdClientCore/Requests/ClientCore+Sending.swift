@@ -7,6 +7,7 @@ extension ClientCore {
     mutating func sendRequests() {
         hasUnsentRequests = false
         var queue = requests.takeReadyQueue()
+        var waitingCount = 0
         queue.removeAll { request in
             guard requests.isReady(request) else { return true }
             if context.outgoing.count >= ClientLimits.sentBytesPerTurn {
@@ -14,9 +15,20 @@ extension ClientCore {
                 return false
             }
             // A request that was postponed instead of sent is no longer ready either.
-            return send(Int(request.slot)) || !requests.isReady(request)
+            if send(Int(request.slot)) || !requests.isReady(request) { return true }
+            waitingCount += 1
+            return waitingCount > ClientLimits.leaderlessRequests && postponeWithoutLeader(Int(request.slot))
         }
         requests.putBackReadyQueue(queue)
+    }
+
+    /// Without a leader, a gateway collects thousands of its callers' requests. They must not be examined in every turn.
+    /// - Returns: Whether the request was postponed.
+    private mutating func postponeWithoutLeader(_ index: Int) -> Bool {
+        let isRelayed = requests[index].isCallerRenewal || requests[index].callerID != nil
+        guard isRelayed, !connections.hasRoute(now: context.now) else { return false }
+        requests.postpone(index, until: context.now + .milliseconds(100))
+        return true
     }
 
     /// Sends an attempt of a request. Returns false if the request has to wait.

@@ -105,7 +105,7 @@ package struct Gateway: ~Copyable {
         case .accepted(let id, _): core.accept(id, from: driver.address(of: id), now)
         case .received(let id): core.receive(id, isAbandoned: driver.loop.isAbandoned(id), now)
         case .expiring(let id): core.retire(id, now)
-        case .closed(let id, _): core.end(id, now)
+        case .closed(let id, _): core.handleClose(of: id, unconsumed: driver.loop.unconsumedInput[id] ?? [], now)
         // A listener without TLS recognizes HTTP by the first bytes.
         case .unexpectedProtocol(let id, _, .http) where currentCertificates == nil: handle(.received(id), now)
         case .unexpectedProtocol(let id, _, let found):

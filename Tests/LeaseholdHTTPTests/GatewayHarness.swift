@@ -60,6 +60,12 @@ final class GatewayHarness: GatewayDriver {
         return before - connections.reduce(0) { $0 + $1.input.count }
     }
 
+    /// Closes a connection from the side of its client.
+    func disconnect(_ index: Int) {
+        let input = Array(exchange(&connections[index].input, with: []))
+        gateway?.handleClose(of: ConnectionID(slot: index, generation: 1), unconsumed: input, now)
+    }
+
     func retire(_ index: Int) { gateway?.retire(ConnectionID(slot: index, generation: 1), now) }
 
     func takeThrottledNotice() -> String? { gateway?.takeThrottledNotice() }

@@ -52,6 +52,27 @@ final class GatewaySharingTests: XCTestCase {
         XCTAssertEqual(callers.map { gateway.connections[$0].statuses }, [[], [], [429]])
     }
 
+    func testOnlyReleasesAndSavesOutlastTheirConnection() {
+        let cases = [
+            ("release", #"{"name":"a","claim":"c7"}"#, 1), ("update", #"{"name":"a","claim":"c7","value":"b"}"#, 1),
+            ("renew", #"{"name":"a","claim":"c7"}"#, 0), ("acquire", #"{"name":"a"}"#, 0),
+        ]
+        for hasHadItsTurn in [false, true] {
+            forEachCase(cases) { operation, body, remainingCount in
+                let gateway = GatewayHarness()
+                gateway.introduce("client/a")
+                let request = GatewayHarness.request("POST /leasehold/v1/\(operation)", body: body)
+                let caller = gateway.connect("client/a", sending: request)
+                if hasHadItsTurn {
+                    gateway.turn()
+                    XCTAssertEqual(gateway[1].activeRequestCount, 1)
+                }
+                gateway.disconnect(caller)
+                XCTAssertEqual(gateway[1].activeRequestCount, remainingCount)
+            }
+        }
+    }
+
     func testFloodDoesNotDelayAnotherCaller() {
         forEachCase(["client/tenant", nil]) { (attacker: String?) in
             let gateway = GatewayHarness()

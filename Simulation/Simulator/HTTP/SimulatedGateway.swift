@@ -110,7 +110,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
             case .accepted(let id, _, _): gateway.accept(id, from: "", now)
             case .received(let id, _): gateway.receive(id, now)
             case .closed(let id):
-                gateway.end(id, now)
+                gateway.handleClose(of: id, unconsumed: position(of: id).map { connections[$0].input } ?? [], now)
                 connections.removeAll { $0.id == id }
             default: break
             }

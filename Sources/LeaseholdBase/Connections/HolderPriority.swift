@@ -4,7 +4,7 @@
 /// that have carried renewals. If it falls behind even with these, it refuses new claims: each would need renewals too,
 /// until all of them came too late.
 package struct HolderPriority: Sendable {
-    /// The most connections of holders that one turn reads. A gateway must be able to serve them all in that turn.
+    /// The most connections of holders that a turn reads. A gateway must be able to serve them all in that turn.
     package static var holdersPerTurn: Int { 128 }
     /// When a client may repeat a refused acquire.
     package static var retryDelay: Nanoseconds { .seconds(1) }
@@ -52,7 +52,7 @@ package struct HolderPriority: Sendable {
         busiest.lead = owner == busiest.owner ? min(busiest.lead + 1, Self.maxLead) : busiest.lead - 1
     }
 
-    /// Whether an identity may ask for another claim. One that floods the server locks out only itself.
+    /// Whether an identity may ask for another claim. A flooding identity locks out only itself.
     package func admitsNewClaim(of owner: FairShare.Owner) -> Bool {
         guard isBehindWithRenewals else { return true }
         return busiest.lead >= Self.maxLead / 2 && busiest.owner != owner

@@ -183,6 +183,19 @@ extension ClientCore {
         completeUnanswered(index, .abandoned)
     }
 
+    /// Whether a request gives up a claim, or saves its value.
+    package func endsOrUpdatesClaim(_ request: RequestHandle) -> Bool {
+        switch requests.index(of: request).flatMap({ requests[$0].command }) {
+        case .release, .complete, .cancel, .update: true
+        case .writeRecord(let write):
+            switch write.claim {
+            case .release, .complete: true
+            default: false
+            }
+        default: false
+        }
+    }
+
     /// Rejects new acquires, and abandons those in flight and the reads of assignments. Called before the client ends.
     package mutating func stopAcquiring(now: MonotonicTime) {
         advance(to: now)

@@ -99,6 +99,11 @@ package struct CallChannel: Sendable {
     /// Records that the core has completed a request.
     package mutating func complete(_ request: RequestHandle) { pending.removeAll { $0 == request } }
 
+    /// Lets releases, cancels and saves continue without this call, until their timeout.
+    mutating func detachWritesOfHolder(in core: borrowing ClientCore) {
+        for request in pending where core.endsOrUpdatesClaim(request) { complete(request) }
+    }
+
     /// Stops waiting for anything. An acquire without a request ID of its caller is cancelled.
     package mutating func close(_ core: inout ClientCore, now: MonotonicTime) {
         for request in pending { core.abandon(request, now: now) }

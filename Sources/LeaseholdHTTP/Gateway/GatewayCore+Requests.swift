@@ -36,6 +36,34 @@ extension GatewayCore {
         id.slot < connections.count && connections[id.slot].id == id
     }
 
+    /// Reports that a client has closed its connection. Its release, cancel or save still takes effect, even if that
+    /// has had to wait for its turn or for a leader.
+    package mutating func handleClose(of id: ConnectionID, unconsumed input: [UInt8], _ now: MonotonicTime) {
+        guard isCurrent(id) else { return }
+        beginLastRequest(in: input, of: id, now)
+        let client = connections[id.slot].client
+        // Requests without a connection must leave room for one request of each connection.
+        if driver[client].activeRequestCount <= settings.maxConnections {
+            connections[id.slot].call?.channel.detachWritesOfHolder(in: driver[client])
+        }
+        end(id, now)
+    }
+
+    /// Begins the request that has waited on a closed connection, if it is complete and its caller is known.
+    private mutating func beginLastRequest(in input: [UInt8], of id: ConnectionID, _ now: MonotonicTime) {
+        connections[id.slot].isAbandoned = true
+        var rest = unsafe input.span.bytes
+        while isCurrent(id), connections[id.slot].canBegin, connections[id.slot].deferred == nil, !rest.isEmpty {
+            let (consumed, progress) = connections[id.slot].parser.parse(rest)
+            rest = rest.extracting(droppingFirst: consumed)
+            switch progress {
+            case .header(let request): begin((request, isComplete: false), id, now)
+            case .request(let request): return begin((request, isComplete: true), id, now)
+            case .needsInput, .expectsContinue, .failed: return
+            }
+        }
+    }
+
     /// Frees the slot of a connection that has ended or is about to be closed, and abandons its request.
     package mutating func end(_ id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }

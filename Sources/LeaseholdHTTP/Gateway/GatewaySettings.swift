@@ -39,7 +39,8 @@ package struct GatewaySettings: Sendable {
         client.beginsAtFirstEndpoint = isInNode
         client.callerTTL = HTTPLimits.survivingTTL
         // One request for each connection, and the probe for the leader.
-        client.maxConcurrentRequests = maxConnections + HTTPLimits.refusedConnections + 1
+        // Some requests outlast their connections.
+        client.maxConcurrentRequests = 2 * maxConnections + HTTPLimits.refusedConnections + 1
         return ClientCore(configuration: client, instance: ClientInstance(instance), seed: seed, now: now)
     }
 }

@@ -33,6 +33,8 @@ package struct ConnectionLoop: ~Copyable {
     var scheduledWrites: [Int] = []
     /// Events for the next ``wait(until:into:)``.
     var deferredEvents: [LoopEvent] = []
+    /// The input that was not consumed, of the connections that the other side has closed in the last wait.
+    package internal(set) var unconsumedInput: [ConnectionID: [UInt8]] = [:]
     /// Time limits for connection attempts and for closing.
     var deadlines = DeadlineHeap()
     /// No connection ends with its certificate, or needs a replacement, before this.
@@ -199,6 +201,7 @@ package struct ConnectionLoop: ~Copyable {
         if shared.isOverBudget { enforceBufferBudget() }
         table.recycleReportedSlots()
         events.removeAll(keepingCapacity: true)
+        if !unconsumedInput.isEmpty { unconsumedInput = [:] }
         let batch = try poller.wait(atMost: timeout(until: deadline))
         overload.recordTurn(
             renewals: batch.firstDelayedHolder.map { sampleDelay(ofEvent: $0) },
@@ -412,6 +415,9 @@ package struct ConnectionLoop: ~Copyable {
     mutating func handleClosed(_ slot: Int, _ reason: CloseReason, _ events: inout [LoopEvent]) {
         let id = table.id(at: slot)
         let isClosedHere = table[slot].phase == .closing || table[slot].phase == .draining
+        if table[slot].isClosedByPeer || reason == .closedByPeer, !table[slot].input.isEmpty {
+            unconsumedInput[id] = unsafe table[slot].input.readableBytes.withUnsafeBytes { unsafe Array($0) }
+        }
         releaseConnection(slot)
         if !isClosedHere { events.append(.closed(id, reason)) }
     }

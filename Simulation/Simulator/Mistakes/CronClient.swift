@@ -55,10 +55,16 @@ final class CronClient: CoreProcess {
             let grant = MistakeScene.Grant(token: token, cluster: core.clusterID, receivedAt: world.now)
             return scene.record(grant, above: floor, through: .endpoints(machines.map(\.processIndex)), by: self)
         }
-        if let other = answering.first(where: { !$0.hasEnded && $0.node.pausedUntil < startedAt + Self.maxDelay }) {
+        if let other = answering.first(where: { !$0.hasEnded && couldAnswerInTime($0.node) }) {
             world.violate(
                 MistakeScene.property, by: label, "gets a lease from the stranger",
                 "\(other.node.label) answers for another cluster")
         }
+    }
+
+    /// A paused node with a full listen queue drops connection requests, and TCP repeats them only once within 2 s.
+    private func couldAnswerInTime(_ node: SimulatedNode) -> Bool {
+        let wasDropped = node.lastDroppedDialAt[processIndex].map { $0 >= startedAt } ?? false
+        return node.pausedUntil < startedAt + (wasDropped ? World.retryDelays[0] : Self.maxDelay)
     }
 }

@@ -23,6 +23,8 @@ package class SimulatedProcess {
     var downHoldCount = 0
     /// It does nothing before this true time.
     var pausedUntil: UInt64 = 0
+    /// By the index of another process: when a connection request from there was last dropped. Never iterated.
+    var lastDroppedDialAt: [Int: UInt64] = [:]
     /// Its machine is suspended until this true time, even if the process ends.
     var suspendedUntil: UInt64 = 0
     /// Its turn waits for the disk or is preempted until this true time.

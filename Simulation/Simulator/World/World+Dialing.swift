@@ -7,7 +7,7 @@ import LeaseholdReplica
 /// A request without an answer is repeated after one and three seconds. The caller gives up after its own timeout.
 extension World {
     /// When an unanswered request is repeated, in nanoseconds after the first.
-    private static var retryDelays: [UInt64] { [1_000_000_000, 3_000_000_000] }
+    static var retryDelays: [UInt64] { [1_000_000_000, 3_000_000_000] }
     /// Number of connections that the kernel accepts for a process that does not run. It is small, so that the limit is
     /// reached.
     private static var maxBacklog: Int { 8 }
@@ -59,6 +59,7 @@ extension World {
             || listener.kind == .client && plan.processor != nil
                 && (server as? SimulatedNode)?.processor?.isBacklogFull == true
         if isLost {
+            server.lastDroppedDialAt[dialer.processIndex] = now
             guard attempt < Self.retryDelays.count else { return }
             return eventQueue.schedule(
                 .dial(number, attempt: attempt + 1), at: dial.startedAt + Self.retryDelays[attempt])

@@ -99,9 +99,10 @@ extension PlantedBug {
 
     /// The second kill leaves many clients without a connection, and their handshakes wait for more than a second.
     private static func twoQuickKills(_ plan: Plan) -> Plan {
-        var plan = slowCluster(plan, percent: 10, clientWeight: 30, ttl: 60_000)
+        var plan = slowCluster(plan, percent: 10, clientWeight: 52, ttl: 60_000)
         plan.killLeaders([.crash, .crash], every: 4_000, downtime: 2_000)
-        plan.faultDuration += 16_000
+        // A client connects again only for its next renewal.
+        plan.faultDuration += 46_000
         return plan
     }
 

@@ -247,6 +247,17 @@ def test_rule24_errors_of_the_command_line_name_their_causes(stage, settings):
     check_rows(settings, acquire)
 
 
+@pytest.mark.short
+@pytest.mark.not_for("swift")
+def test_rule24_certificate_for_another_host_is_not_a_wrong_ca(lab, secure):
+    """Native clients check the identity of a node, and not its address."""
+    alias = f"127.0.0.9:{free_base() + 1}"
+    with contextlib.closing(Relay(alias, [secure.nodes[1].http_address])):
+        driver = lab.start([], LEASEHOLD_ENDPOINTS=one_port(alias), LEASEHOLD_TLS=secure.trust)
+        error = driver.hold(NAME).ended(TIMEOUT)["error"]
+    assert error["code"] == "untrusted_node" and "cert renew --host" in error["message"], error
+
+
 def test_troubleshooting_has_the_words_of_every_cause():
     page = " ".join((TOP / "Tools/manual/operate/troubleshooting.md").read_text().lower().split())
     assert [(row.situation, word) for row in CAUSES for word in row.words if word.lower() not in page] == []

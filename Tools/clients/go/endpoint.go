@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -210,6 +211,9 @@ func (e *endpoint) describe(err error) *Error {
 	switch {
 	case errors.As(err, &own) && own.Code == ErrCertificateInvalid:
 		return own
+	case errors.As(err, new(x509.HostnameError)):
+		return newError(ErrUntrustedNode, "the certificate of %s is for another host; "+
+			"use a name that it contains, or add this one with leasehold cert renew --host", e.url)
 	case errors.As(err, &verification):
 		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; "+
 			"check the address, and that ca.crt in LEASEHOLD_TLS belongs to this cluster", e.url, verification.Err)

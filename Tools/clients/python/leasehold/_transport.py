@@ -21,6 +21,8 @@ from ._core.requests import LANE_WIDTH
 
 #: The most idle connections to one address. Enough for both lanes of a client.
 _MAX_IDLE_CONNECTIONS = 2 * LANE_WIDTH
+#: OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH.
+_NAME_MISMATCH_CODES = (62, 64)
 #: After how many seconds an idle connection is closed, before a node, a proxy or a firewall drops it.
 _IDLE_TIMEOUT = 30.0
 #: The most reads from one connection before the others and the timers have their turn.
@@ -401,6 +403,9 @@ def _lacks_leader(attempt: Attempt, outcome: Response | LeaseholdError) -> bool:
 def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> LeaseholdError:
     """Converts an error of the system or of OpenSSL."""
     if isinstance(failure, ssl.SSLCertVerificationError):
+        if failure.verify_code in _NAME_MISMATCH_CODES:
+            advice = "use a name that it contains, or add this one with `leasehold cert renew --host`"
+            return LeaseholdError("untrusted_node", f"the certificate of {endpoint} is for another host; {advice}")
         message = f"the certificate of {endpoint} is not trusted: {failure.verify_message}"
         return LeaseholdError("untrusted_node", f"{message}; check ca.crt in the folder of LEASEHOLD_TLS or `tls`")
     if isinstance(failure, ssl.SSLError):

@@ -183,6 +183,10 @@ export class HTTPEndpoint implements Endpoint {
     if (code === "ECONNREFUSED")
       return outage("refused", "cannot be reached: connection refused; check that a node listens there");
     if (code === "ETIMEDOUT") return silenceError(this.address);
+    if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
+      const advice = "use a name that it contains, or add this one with leasehold cert renew --host";
+      return refusal("untrusted_node", `has a certificate for another host; ${advice}`);
+    }
     if (socket instanceof tls.TLSSocket && socket.authorizationError) {
       return refusal("untrusted_node", `is not trusted: ${text}; check the endpoints, and ca.crt in LEASEHOLD_TLS`);
     }

@@ -31,6 +31,7 @@ struct BulkRevocation: ~Copyable {
         guard arguments.text("prefix") != "", arguments.text("identity") != "" else {
             throw CommandError(.usage, "--prefix and --identity must not be empty")
         }
+        if let identity = arguments.text("identity") { try rejectPattern(identity) }
         session = try ClientSession(arguments)
         (self.arguments, self.order) = (arguments, order)
     }

@@ -103,6 +103,7 @@ extension Subcommand {
         example: "leasehold rule check client/worker hold jobs/nightly"
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals + [""]
+        try rejectPattern(words[0])
         let right = try parseRight(words[1])
         var session = try ClientSession(arguments)
         let rights = try session.readRights()

@@ -21,7 +21,17 @@ package func parseIdentity(_ text: String) throws(CommandError) -> String {
     guard Identity(text) != nil, !text.isEmpty else {
         throw CommandError(.usage, "'\(text)' is no identity, such as client/worker or admin/ana")
     }
+    try rejectPattern(text)
     return text
+}
+
+/// Only rules take patterns. Elsewhere, a pattern would be taken for a name that nobody has.
+func rejectPattern(_ identity: String) throws(CommandError) {
+    // Another CA can issue a certificate for cn/*.example.org, and an administrator must be able to block it.
+    let isWildcardCertificate = identity.hasPrefix("cn/*.") && !identity.hasSuffix("*")
+    guard identity.utf8.contains(UInt8(ascii: "*")), !isWildcardCertificate else { return }
+    throw CommandError(
+        .usage, "nothing was done: '\(identity)' is a pattern, but one identity is needed; name each in full")
 }
 
 /// Parses a rule that a file can contain.

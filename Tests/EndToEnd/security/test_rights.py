@@ -256,6 +256,11 @@ def test_rule_check_denies_a_missing_right(admin, question):
     admin.failure(77, "denied", "rule", "check", *question.split())
 
 
+@pytest.mark.parametrize("command", ["rule block {}", "rule unblock {}", "rule check {} hold", "revoke --force --identity {}"])
+def test_pattern_is_refused_where_one_identity_is_meant(admin, command):
+    assert "is a pattern" in admin.failure(64, "usage", *command.format("client/web-*").split())["message"]
+
+
 def test_rule_check_is_for_administrators(worker):
     worker.failure(77, "denied", "rule", "check", "client/worker", "hold", "jobs/a")
 

@@ -5,7 +5,7 @@ package import LeaseholdBase
 /// It receives events, and ``nextAction(now:)`` returns the next action until there is none. ``nextActionTime`` says
 /// when to ask again. An action applies to all processes of the command.
 ///
-///     running ──(deadline, stop, lease or command ends)──▶ terminating ──(grace is over)──▶ killing, repeatedly
+///     running ──(deadline, stop, or end of the lease)────▶ terminating ──(grace is over)──▶ killing, repeatedly
 ///        └──────────────────────────(runner is gone)────────────────────────────────────────────▲
 package struct GuardianState: Hashable, Sendable {
     /// What to do with every process.
@@ -20,7 +20,7 @@ package struct GuardianState: Hashable, Sendable {
 
     /// Why the processes are ended.
     package enum Cause: UInt8, Hashable, Sendable {
-        /// The command ended by itself; processes that it left behind are ended.
+        /// The command ended by itself. Its status counts, whatever then ends the processes that it left behind.
         case finished
         /// The lease was not renewed in time, or has ended.
         case lease
@@ -48,6 +48,8 @@ package struct GuardianState: Hashable, Sendable {
     private var stop = CommandDeadlines.never
     /// Whether the end is final, so that a renewal no longer postpones it.
     private var isFinal = false
+    /// Whether a signal has asked the command to end.
+    private var isInterrupted = false
     private var phase = Phase.running
     private var hasReportedSurvivors = false
     private let grace: Nanoseconds
@@ -60,8 +62,8 @@ package struct GuardianState: Hashable, Sendable {
 
     /// Starts with the deadlines of the granted lease.
     /// - Parameters:
-    ///   - grace: The time between TERM and KILL.
-    ///   - sendsTerminateFirst: Whether to send TERM at all.
+    ///   - grace: How long processes may outlast the command before they get TERM, and then before they get KILL.
+    ///   - sendsTerminateFirst: Whether to send TERM at all when the lease ends.
     package init(_ deadlines: CommandDeadlines, grace: Nanoseconds, sendsTerminateFirst: Bool) {
         self.deadlines = deadlines
         self.grace = grace
@@ -93,7 +95,7 @@ package struct GuardianState: Hashable, Sendable {
     package mutating func leaseEnds(by end: MonotonicTime) {
         isFinal = true
         deadlines = CommandDeadlines(terminateAt: end, killAt: min(end, deadlines.killAt))
-        begin(.lease, by: deadlines.killAt)
+        beginEndOfLease()
     }
 
     /// The command must stop, although the lease is renewed. It always gets TERM first. The earliest request applies.
@@ -101,8 +103,22 @@ package struct GuardianState: Hashable, Sendable {
         if stop.terminateAt < self.stop.terminateAt { self.stop = stop }
     }
 
-    /// The command itself has ended. Processes that it started may remain.
-    package mutating func commandExited(now: MonotonicTime) { begin(.finished, by: now + grace) }
+    /// The command itself has ended. Processes that it started get the grace period to finish: bash does not wait for
+    /// `>(gzip > file)`, and TERM would cut that file off.
+    package mutating func commandExited(now: MonotonicTime) {
+        if cause == nil { cause = .finished }
+        stopRemainingProcesses(at: isInterrupted ? now : now + grace)
+    }
+
+    /// A signal has asked the command to end. Processes that outlast it get no time to finish.
+    package mutating func commandInterrupted(now: MonotonicTime) {
+        isInterrupted = true
+        if cause == .finished { stopRemainingProcesses(at: now) }
+    }
+
+    private mutating func stopRemainingProcesses(at time: MonotonicTime) {
+        requestStop(CommandDeadlines(terminateAt: time, killAt: time + grace))
+    }
 
     /// The runner is gone, so nobody renews the lease or reports the command's status.
     package mutating func runnerExited(now: MonotonicTime) {
@@ -111,9 +127,11 @@ package struct GuardianState: Hashable, Sendable {
         phase = .killing(since: now, next: now, pause: Self.pauseRange.lowerBound)
     }
 
-    private mutating func begin(_ cause: Cause, by end: MonotonicTime) {
+    private mutating func beginEndOfLease() {
         guard phase == .running else { return }
-        self.cause = cause
+        if cause == nil { cause = .lease }
+        // A revoked lease can last for hours, but processes that have outlasted their command must not.
+        let end = cause == .finished ? min(deadlines.killAt, stop.killAt) : deadlines.killAt
         phase = sendsTerminateFirst ? .terminateDue(by: end) : .terminated(by: end)
     }
 
@@ -123,9 +141,10 @@ package struct GuardianState: Hashable, Sendable {
         case .running:
             if now < nextActionTime { return nil }
             if stop.terminateAt < min(deadlines.terminateAt, deadlines.killAt) {
-                (cause, phase) = (.stop, .terminateDue(by: stop.killAt))
+                if cause == nil { cause = .stop }
+                phase = .terminateDue(by: stop.killAt)
             } else {
-                begin(.lease, by: deadlines.killAt)
+                beginEndOfLease()
             }
             return nextAction(now: now)
         case .terminateDue(let end):

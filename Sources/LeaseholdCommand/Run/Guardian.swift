@@ -25,6 +25,10 @@ struct Guardian: ~Copyable {
     private var status: ExitStatus?
     /// For a job at a terminal: a process in the command's group, until the command has ended.
     private var signalProbe: SignalProbe?
+    /// The ID of that process. It is no process of the command, even while it is being killed.
+    private var signalProbeID: Int32?
+    /// The processes that had outlasted the command, and got a signal.
+    private var stoppedProcesses: [String]?
     private var hasRunner = true
     /// Signals that arrived before the command was started.
     private var earlySignals: [Signal] = []
@@ -97,7 +101,33 @@ struct Guardian: ~Copyable {
             while try signals.next() != nil {}
         }
         jobControl.reclaimForeground(from: command)
+        explainEnd()
         return .ended(status ?? .forciblyKilled, state.cause ?? .finished)
+    }
+
+    /// Reports what the runner cannot know. This comes after the last KILL, which not even a short write may delay.
+    private borrowing func explainEnd() {
+        let lease = printable(plan.claims.last?.name ?? "the lease")
+        if state.cause == .runner {
+            Runner.warn("the command of \(lease) was killed, because its leasehold run has ended")
+        } else if let stoppedProcesses, !stoppedProcesses.isEmpty {
+            Runner.warn(
+                "stopped \(printable(stoppedProcesses.joined(separator: ", "))), which the command of \(lease) had "
+                    + "left running; if such a process must finish, let the command wait for it")
+        }
+    }
+
+    /// Names the first few processes that have outlasted the command.
+    private borrowing func describeRemainingProcesses() -> [String] {
+        let remaining = ProcessTable.ownTree().descendants(of: CurrentProcess.id).filter { $0.id != signalProbeID }
+        let named = remaining.prefix(8).map { "\($0.readName() ?? "process") (\($0.id))" }
+        return remaining.count > named.count ? named + ["and \(remaining.count - named.count) more"] : named
+    }
+
+    /// Without a terminal, HUP asks a service to reload.
+    private borrowing func isRequestToEnd(_ signal: Signal?) -> Bool {
+        if signal == .hangUp { return plan.isJob || jobControl.hasTerminal }
+        return signal == .terminate || signal == .interrupt || signal == .quit
     }
 
     private mutating func start() throws(SystemError) {
@@ -110,6 +140,7 @@ struct Guardian: ~Copyable {
         options.foregroundTerminal = jobControl.terminalForStart()
         if plan.isJob, jobControl.hasTerminal { signalProbe = try SignalProbe() }
         options.signalProbe = signalProbe
+        signalProbeID = signalProbe?.process.id
         command = ProcessGroup(id: try ChildProcess.spawn(options).id)
         report(.started(command.id))
         for signal in earlySignals { forward(signal) }
@@ -138,7 +169,12 @@ struct Guardian: ~Copyable {
                 guard id == command.id, self.status == nil else { continue }
                 endSignalProbe()
                 self.status = status
+                if case .killed(let number) = status, isRequestToEnd(Signal(number: number)) {
+                    state.commandInterrupted(now: SystemClocks.monotonic)
+                }
                 state.commandExited(now: SystemClocks.monotonic)
+                // Ctrl-C must end the wait for the remaining processes, and they may ignore it.
+                jobControl.reclaimForeground(from: command)
             case .stopped(let id, let signal):
                 if id == command.id, jobControl.commandStopped(command, by: Signal(number: signal)) { report(.stopped) }
             }
@@ -151,6 +187,7 @@ struct Guardian: ~Copyable {
         let ending: [Signal] = [.interrupt, .quit, .hangUp]
         if ending.contains(where: { !SignalQueue.isIgnored($0) && signalProbe.hasReceived($0) }) {
             report(.interrupted)
+            state.commandInterrupted(now: SystemClocks.monotonic)
         }
         try? signalProbe.process.send(.kill)
     }
@@ -168,6 +205,7 @@ struct Guardian: ~Copyable {
                 // A process group ID can be reused once the command has ended.
                 case .signal(let number):
                     guard let signal = Signal(number: number) else { break }
+                    if isRequestToEnd(signal) { state.commandInterrupted(now: SystemClocks.monotonic) }
                     if command.id == 0 {
                         if earlySignals.count < 64 { earlySignals.append(signal) }
                     } else if status == nil {
@@ -181,7 +219,11 @@ struct Guardian: ~Copyable {
         }
     }
 
-    private borrowing func perform(_ order: GuardianState.Action) {
+    private mutating func perform(_ order: GuardianState.Action) {
+        if state.cause == .finished, stoppedProcesses == nil {
+            // There is no time to look for names before KILL.
+            stoppedProcesses = order == .terminate ? describeRemainingProcesses() : ["all processes"]
+        }
         switch order {
         // A stopped process cannot react to TERM before it continues.
         case .terminate: Descendants.send([.terminate, .continue], group: command.id, in: .ownTree())

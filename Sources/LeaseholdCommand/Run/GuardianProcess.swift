@@ -23,7 +23,7 @@ final class GuardianProcess {
         let isOnlyCommand = plan.partitionCount == nil
         let guardian = GuardianArguments(
             channel: ends.far.number, runnerGroup: isOnlyCommand ? .current : nil, deadlines: run.deadlines,
-            grace: plan.grace,
+            grace: plan.stopGrace,
             sendsTerminateFirst: plan.sendsTerminateFirst, claims: claims, environment: environment,
             command: plan.command)
         var options = ChildProcess.Options(arguments: [])

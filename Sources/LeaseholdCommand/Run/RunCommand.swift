@@ -34,8 +34,9 @@ extension Subcommand {
             The command gets LEASE_NAME, LEASE_TOKEN, LEASE_CLAIM, LEASE_HOLDER, LEASE_TTL_MS and LEASEHOLD_ENDPOINTS in its
             environment. TERM, HUP, USR1 and USR2 are forwarded to the command alone, so a wrapper script must exec its
             program. INT and QUIT go to its process group. leasehold run exits with the status of the command, or with 128
-            plus the signal's number. When the command ends, all processes that it has started are ended too, even in
-            the background. Only then is the lease released.
+            plus the signal's number. When the command exits, the processes that it has left running get the grace period
+            to finish. Then they are stopped, with a warning. Only then is the lease released. While it waits for the
+            lease, leasehold run ignores USR1 and USR2, and also HUP unless it has a terminal.
 
             If renewals fail, they are retried. If none succeeds until only the grace period is left, the command and
             all processes that it has started get TERM. They get KILL a twentieth of the TTL (at most 500ms) before the
@@ -116,6 +117,12 @@ extension Subcommand {
             var failure = error
             if let heldStatus, [.held, .budgetExceeded].contains(failure.code) {
                 failure.exitStatus = Int32(heldStatus)
+            }
+            if [.lost, .maxHoldExceeded].contains(failure.code) {
+                // The command may have filled the pipe. A supervisor restarts this process only after its exit.
+                let stream = StandardStream.error
+                stream.writeNonblocking(stream.journalPrefix(.error) + arguments.output.render(failure))
+                return failure.exitStatus
             }
             guard failure.code == .held, arguments.has("quiet") else { throw failure }
             return failure.exitStatus

@@ -200,6 +200,9 @@ extension Runner {
             while ending == nil, let signal = try signals.next() {
                 switch signal {
                 case .child, .continue, .window, .terminalOutput: break
+                // A reload or a log rotation goes to all instances, and its sender cannot know which ones wait.
+                case .user1, .user2: break
+                case .hangUp where !hadTerminal: break
                 case .terminalStop: ProcessGroup.stopCurrent()
                 default: ending = signal
                 }

@@ -17,6 +17,8 @@ struct Runner: ~Copyable {
     let plan: RunOptions
     var session: ClientSession
     let signals: SignalQueue
+    /// Whether this process was started at a terminal. HUP then means that the terminal was closed.
+    let hadTerminal = ControllingTerminal() != nil
     /// The leases that were granted, in the order of their acquisition.
     var grants: [Grant] = []
     /// Children that this process had before it started the guardian: a shell that replaced itself with this program
@@ -80,7 +82,9 @@ struct Runner: ~Copyable {
                 .usage, "run takes at most \(AcquisitionPlan.maxNames) names; use fewer leases that each protect more")
         }
         switch try acquire(order) {
-        case .interrupted(let signal): return 128 + signal.number
+        case .interrupted(let signal):
+            Self.warn("the command was not started, because signal \(signal.number) has ended the wait for the lease")
+            return 128 + signal.number
         case .alreadyDone(let completion):
             self.completion = completion
             return 0

@@ -13,6 +13,13 @@ package struct ProcessTable: Hashable, Sendable {
             self.parent = parent
             self.group = group
         }
+
+        /// Reads the name of the program, of at most 15 bytes. Nil if the system does not show it.
+        package func readName() -> String? {
+            var line: [UInt8] = []
+            _ = try? File("/proc/\(id)/comm", .read).read(at: 0, count: 16, appendingTo: &line)
+            return line.isEmpty ? nil : String(decoding: line.dropLast(), as: UTF8.self)
+        }
     }
 
     /// The processes, in arbitrary order.

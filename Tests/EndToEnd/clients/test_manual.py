@@ -334,6 +334,11 @@ def test_lease_with_a_lock_delay_is_granted(start, line):
     assert holders(line, "mail/sender") or "expired" in line.table("history", "mail/sender")
 
 
+@runs("use/running-commands.md", "What stops the command")
+def test_script_waits_for_its_compressor(start):
+    start().result()
+
+
 @runs("use/running-commands.md", "Scripts")
 def test_script_works_only_with_the_lease(start, line):
     assert "importing" in start().result()

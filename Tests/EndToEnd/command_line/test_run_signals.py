@@ -1,7 +1,9 @@
 """`leasehold run`: which processes get a signal, and what happens if the runner dies after its command."""
 
+import contextlib
 import os
 import signal
+import subprocess
 import sys
 
 import pytest
@@ -53,7 +55,7 @@ def test_only_signals_of_a_terminal_reach_the_workers_of_a_command(stage, cluste
 
 @pytest.mark.parametrize("partitions", [False, True])
 def test_guardian_releases_if_the_runner_dies_after_its_command(stage, cluster, line, tmp_path, partitions):
-    runner = start_server(stage, cluster, tmp_path, *(["--partitions", "1"] if partitions else []))
+    runner = start_server(stage, cluster, tmp_path, "--grace", "1s", *(["--partitions", "1"] if partitions else []))
     name = tmp_path.name + ("/0" if partitions else "")
     worker = wait_for((tmp_path / "worker-ready").read_text, 30, "the worker's ID")
     runner.send_signal(signal.SIGSTOP)
@@ -62,3 +64,69 @@ def test_guardian_releases_if_the_runner_dies_after_its_command(stage, cluster, 
     assert line.value(None, "get", name)["holders"]
     runner.kill()
     wait_for(lambda: not line.value(None, "get", name)["holders"], 30, "the release by the guardian")
+
+
+@pytest.mark.parametrize("flags", [[], ["--on-lost", "kill"]])
+def test_process_that_outlasts_its_script_may_finish(line, tmp_path, flags):
+    script = f"echo complete > >(sleep 0.3; cat > {tmp_path}/file)"
+    assert line.run("run", tmp_path.name, "--ttl", "10m", *flags, "--", "bash", "-c", script) == (0, "", "")
+    assert (tmp_path / "file").read_text() == "complete\n"
+
+
+def test_lingering_process_is_named_and_does_not_fail_a_job(line, tmp_path):
+    script = "sleep 600 & until grep -q sleep /proc/$!/comm; do :; done; echo $!"
+    words = ["run", tmp_path.name, "--once-for", "a", "--grace", "2s", "--", "sh", "-c", script]
+    status, output, error = line.run(*words)
+    assert status == 0 and f"stopped sleep ({output.strip()})" in error, error
+    assert line.run(*words) == (0, "", ""), "the job is done"
+
+
+@pytest.mark.parametrize(("limit", "script", "status"), [("--grace", "sleep 600 &", 0), ("--max-hold", "sleep 600", 124)])
+def test_message_about_stopped_processes_does_not_wait_for_a_full_pipe(line, tmp_path, limit, script, status):
+    reader, writer = os.pipe()
+    with open(reader, "rb"), open(writer, "wb"):
+        os.set_blocking(writer, False)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(writer, bytes(4096))
+        os.set_blocking(writer, True)
+        words = [line.binary, "run", tmp_path.name, limit, "1s", "--", "sh", "-c", script]
+        assert processes.start(words, env=line.environment, stderr=writer).wait(timeout=30) == status
+
+
+def test_stop_ends_the_wait_for_remaining_processes(stage, cluster, tmp_path):
+    runner = start_server(stage, cluster, tmp_path, "--grace", "4m")
+    server = wait_for((tmp_path / "server-ready").read_text, 30, "the server's ID")
+    (tmp_path / "exit").touch()
+    wait_for(lambda: not os.path.exists(f"/proc/{server}"), 30, "the end of the server")
+    runner.terminate()
+    assert runner.wait(timeout=30) == 0
+    assert (tmp_path / "worker-TERM").exists()
+
+
+def start_standby(line, name, *before):
+    """Returns a runner that waits in a session of its own, and the claim for which it waits."""
+    claim = line.value(None, "acquire", name, "--ttl", "10m")["claim"]
+    words = [*before, "env", "--default-signal", line.binary, "run", name, "--wait", "forever", "--", "true"]
+    standby = processes.start(words, env=line.environment, start_new_session=True, stderr=subprocess.PIPE, text=True)
+    wait_for(lambda: line.value(None, "get", name)["waiter_count"], 30, "the standby")
+    return standby, claim
+
+
+def test_reload_does_not_end_a_standby(line, tmp_path):
+    standby, claim = start_standby(line, tmp_path.name)
+    for number in signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2:
+        standby.send_signal(number)
+    line.value(None, "release", tmp_path.name, "--claim", claim)
+    error = standby.communicate(timeout=30)[1]
+    assert standby.returncode == 0, error
+
+
+def test_closed_terminal_ends_a_standby(line, tmp_path):
+    near, far = os.openpty()
+    # The first terminal that a session leader opens becomes its controlling terminal.
+    standby, _ = start_standby(line, tmp_path.name, "sh", "-c", 'exec "$@" <>"$0"', os.ttyname(far))
+    os.close(near)
+    os.close(far)
+    assert "was not started" in standby.communicate(timeout=30)[1]
+    assert standby.returncode == 128 + signal.SIGHUP

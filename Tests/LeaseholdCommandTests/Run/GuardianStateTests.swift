@@ -98,13 +98,35 @@ final class GuardianStateTests: XCTestCase {
     func testTrap60_remainingProcessesAreEndedBeforeTheRelease() {
         var state = Self.state(200, 300, grace: 50)
         state.commandExited(now: Self.at(10))
-        XCTAssertEqual(orders(&state, until: 60), ["terminate 0", "kill 60"])
+        XCTAssertEqual(orders(&state, until: 110), ["terminate 60", "kill 110"])
         XCTAssertEqual(state.cause, .finished)
         // The end of the lease shortens the grace period.
         state = Self.state(200, 300, grace: 50)
-        state.commandExited(now: Self.at(270))
-        XCTAssertEqual(orders(&state, until: 300), ["terminate 0", "kill 300"])
+        state.leaseRenewed(Self.deadlines(200, 250))
+        state.commandExited(now: Self.at(190))
+        XCTAssertEqual(orders(&state, until: 250), ["terminate 200", "kill 250"])
         XCTAssertEqual(state.cause, .finished)
+    }
+
+    func testStopOrLossEndsTheWaitForRemainingProcesses() {
+        func check(_ expected: [String], after event: (inout GuardianState) -> Void) {
+            var state = Self.state(200, 300, grace: 50)
+            state.commandExited(now: Self.at(0))
+            event(&state)
+            XCTAssertEqual(orders(&state, until: 60), expected)
+            XCTAssertEqual(state.cause, .finished)
+        }
+        check(["terminate 10", "kill 60"]) { $0.commandInterrupted(now: Self.at(10)) }
+        check(["terminate 20", "kill 60"]) { $0.requestStop(Self.deadlines(20, 60)) }
+        check(["terminate 0", "kill 60"]) { $0.leaseEnds(by: Self.at(60)) }
+    }
+
+    func testProcessesOfAnInterruptedCommandGetNoTimeToFinish() {
+        var state = Self.state(200, 300, grace: 50)
+        state.commandInterrupted(now: Self.at(0))
+        XCTAssertEqual(orders(&state, until: 100), [])
+        state.commandExited(now: Self.at(100))
+        XCTAssertEqual(orders(&state, until: 150), ["terminate 100", "kill 150"])
     }
 
     func testTrap56_everythingIsKilledWithoutARunner() {

@@ -119,12 +119,12 @@ final class GuardianTests: XCTestCase {
     func testTrap60_commandsEndOnlyWithAllTheirProcesses() throws {
         let guardian = try Started(
             """
-            (sh -c 'trap "echo yes > asked; exit" TERM; echo $$ > far; while :; do sleep 0.01; done' &)
-            while ! [ -s far ]; do sleep 0.01; done; exit 5
+            (while kill -0 $$ 2>/dev/null; do sleep 0.01; done; sleep 0.01; echo yes > finished) &
+            echo $! > far; exit 5
             """)
         try guardian.started()
         XCTAssertEqual(guardian.next(), .ended(.exited(5), .finished))
-        XCTAssertEqual(try guardian.word("asked"), "yes")
+        XCTAssertEqual(try FileSystem.readAll("\(guardian.directory)/finished"), Array("yes\n".utf8))
         XCTAssertFalse(try guardian.isAlive("far"))
         try guardian.dismiss()
     }

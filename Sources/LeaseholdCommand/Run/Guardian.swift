@@ -220,7 +220,7 @@ struct Guardian: ~Copyable {
     }
 
     private mutating func perform(_ order: GuardianState.Action) {
-        if state.cause == .finished, stoppedProcesses == nil {
+        if state.cause == .finished, case .none = stoppedProcesses {
             // There is no time to look for names before KILL.
             stoppedProcesses = order == .terminate ? describeRemainingProcesses() : ["all processes"]
         }

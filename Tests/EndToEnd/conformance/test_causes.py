@@ -248,9 +248,8 @@ def test_rule24_errors_of_the_command_line_name_their_causes(stage, settings):
 
 
 @pytest.mark.short
-@pytest.mark.not_for("swift")
+@pytest.mark.not_for("swift", reason="it checks the identity of a node, and not its address")
 def test_rule24_certificate_for_another_host_is_not_a_wrong_ca(lab, secure):
-    """Native clients check the identity of a node, and not its address."""
     alias = f"127.0.0.9:{free_base() + 1}"
     with contextlib.closing(Relay(alias, [secure.nodes[1].http_address])):
         driver = lab.start([], LEASEHOLD_ENDPOINTS=one_port(alias), LEASEHOLD_TLS=secure.trust)

@@ -66,6 +66,40 @@ final class AdministrationTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
+    func testOnlyAnImmediateRevocationEndsARunningLockDelay() {
+        var log = TestLog()
+        log.acquireWithOptions("a", 1, lockDelay: .seconds(50))
+        log.acquireWithOptions("a", 2, ttl: .seconds(100))
+        log.pulse(after: .seconds(20))
+        XCTAssertEqual(log.forceEnd(1, .afterGrace(.zero)), .refused(.ended(.expired)))
+        XCTAssertEqual(log.forceEnd(1, .now, name: "b"), .refused(.claimUnknown))
+        XCTAssertEqual(log.machine.lease(named: "a").lockDelays.map(\.remaining), [.seconds(40)])
+        XCTAssertEqual(log.forceEnd(1, .now), .endForced(claim: ClaimID(1), .ended(.revoked, note: note)))
+        XCTAssertEqual(log.events, ["granted a 2"])
+        XCTAssertEqual(log.forceEnd(1, .now), .refused(.ended(.expired)))
+        XCTAssertEqual(log.violations, [])
+    }
+
+    func testRevocationEndsALockDelayThatBeginsInTheSameEntry() {
+        var log = TestLog()
+        log.acquireWithOptions("a", 1, lockDelay: .seconds(50))
+        log.now = .seconds(20)
+        log.forceEnd(1, .now)
+        XCTAssertEqual(log.events, ["expired a 1"])
+        XCTAssertEqual(log.machine.list(prefix: "", limit: 10).leases, [])
+        XCTAssertEqual(log.violations, [])
+    }
+
+    func testViewShowsTheOldestLockDelaysWhateverTheOrderOfTheirEnds() {
+        var log = TestLog()
+        for client in UInt64(1)...150 {
+            log.acquireWithOptions(
+                "a", client, ttl: .seconds(200 - Int64(client)), capacity: 200, lockDelay: .seconds(500))
+        }
+        log.pulse(after: .seconds(200))
+        XCTAssertEqual(log.machine.lease(named: "a").lockDelays.map(\.claimID.rawValue), Array(1...100))
+    }
+
     func testForcedEndOfAWaiterIsImmediate() {
         var log = TestLog()
         log.acquireWithOptions("a", 1)

@@ -113,13 +113,16 @@ extension SimulatedClient {
             return true
         }
         guard draw < UInt64(contention.administrations) else { return false }
-        // The history does not contain the intruder's leases.
         // The history contains neither the intruder's claims nor those that were made together with a record.
         let alive = world.checks.claims.activeClaims.filter {
             $0.tracked.identity != Intruder.identity && $0.name.hasPrefix("name-")
         }
         .map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
-        let known = alive.isEmpty || random.chance(1, in: 8) ? endedClaims : alive
+        let delayed = world.checks.claims.leases.filter { $0.name.hasPrefix("name-") }.flatMap { lease in
+            lease.delayedSlots.map { ClaimReference(id: $0.claim, name: lease.name) }
+        }
+        let blocking = alive + delayed
+        let known = blocking.isEmpty || random.chance(1, in: 8) ? endedClaims : blocking
         guard !known.isEmpty else { return false }
         var claim = known[Int(random.below(UInt64(known.count)))]
         if random.chance(1, in: 4) { claim.name = "" }

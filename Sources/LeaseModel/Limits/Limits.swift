@@ -66,6 +66,8 @@ package enum Limits {
     package static let storedNoteBytes = 2 + 8 + 1 + noteBytes + storedNoteTextBytes
     /// A view of a lease has up to 1,000 holders. The next page continues after the last one.
     package static let holdersPerView = 1_000
+    /// A view of a lease has the lock-delays of its 100 oldest claims.
+    package static let lockDelaysPerView = 100
     /// Positions in a queue are counted up to 1,000. Waiters further back report 1,000, and so do those for which an
     /// entry has no counting left (``queuePositionsPerEntry``).
     package static let maxQueuePosition: UInt32 = 1_000

@@ -7,6 +7,9 @@ extension LeaseError {
     /// The phrase for people, in the Swift library, the command line and HTTP.
     package var reason: String {
         switch self {
+        case .held(let held) where held.isLockDelay:
+            "\(held.name) is blocked for another \(formatRemaining(held.remaining)) by the lock-delay of "
+                + "\(held.holder), which held it under token \(held.token.rawValue)"
         case .held(let held) where !held.waiter.isEmpty:
             "\(held.waiter) waits for \(held.name), which \(held.holder) holds, and later claims cannot overtake it"
         case .held(let held):

@@ -80,6 +80,8 @@ package enum LeaseError: Error, Hashable, Sendable {
         package var remaining: Nanoseconds
         /// The label of the first waiter, if the holders would allow the acquire, and only the queue does not.
         package var waiter = ""
+        /// Whether nobody holds the lease. The other fields then describe the lock-delay of a former holder.
+        package var isLockDelay = false
 
         package init(name: String, holder: String, token: FencingToken, remaining: Nanoseconds) {
             self.name = name
@@ -146,7 +148,7 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///
 ///     ttlOutOfRange   minimum 8, maximum 8
 ///     quarantined     remaining time 8
-///     held            token 8, remaining time 8, name, label and waiter with a two-byte length each
+///     held            token 8, remaining time 8, name, label and waiter with a two-byte length each, lock-delay 1
 ///     ended           reason 1, detail length 2, detail
 ///     quotaExceeded   limit 8, prefix with a two-byte length
 ///     budgetExceeded  available 4, expected 4, service with a two-byte length
@@ -178,6 +180,7 @@ extension LeaseError {
             bytes.append(prefixedText: held.name)
             bytes.append(prefixedText: held.holder)
             bytes.append(prefixedText: held.waiter)
+            bytes.append(held.isLockDelay ? 1 : 0)
         case .ended(let reason):
             bytes.append(reason.rawValue)
             bytes.append(uint16: 0)
@@ -229,6 +232,7 @@ extension LeaseError {
             let name = try reader.prefixedText()
             var held = CurrentHolder(name: name, holder: try reader.prefixedText(), token: token, remaining: remaining)
             held.waiter = try reader.prefixedText()
+            held.isLockDelay = try reader.byte() != 0
             self = .held(held)
         case 8: self = .claimUnknown
         case 9:

@@ -13,11 +13,13 @@ package struct LeaseView: Hashable, Sendable {
     package var waiterCount: UInt32
     /// The version of the lease's record. Zero if there is none.
     package var recordVersion: UInt64
+    /// The running lock-delays in the order of their claims, up to ``Limits/lockDelaysPerView``.
+    package var lockDelays: [LockDelay]
 
     /// Creates a view. `holderCount` defaults to the number of holders given.
     package init(
         name: String, capacity: UInt32, holders: [Holder], holderCount: UInt32? = nil, waiterCount: UInt32,
-        recordVersion: UInt64 = 0
+        recordVersion: UInt64 = 0, lockDelays: [LockDelay] = []
     ) {
         self.name = name
         self.capacity = capacity
@@ -25,6 +27,23 @@ package struct LeaseView: Hashable, Sendable {
         self.holderCount = holderCount ?? UInt32(clamping: holders.count)
         self.waiterCount = waiterCount
         self.recordVersion = recordVersion
+        self.lockDelays = lockDelays
+    }
+
+    /// A former holder whose slot is still taken. In a service, it is a missing member.
+    package struct LockDelay: Hashable, Sendable {
+        package var claimID: ClaimID
+        package var token: FencingToken
+        package var label: String
+        /// How long the slot stays taken, as of the index.
+        package var remaining: Nanoseconds
+
+        package init(claimID: ClaimID, token: FencingToken, label: String, remaining: Nanoseconds) {
+            self.claimID = claimID
+            self.token = token
+            self.label = label
+            self.remaining = remaining
+        }
     }
 
     package struct Holder: Hashable, Sendable {
@@ -58,7 +77,8 @@ package struct LeaseView: Hashable, Sendable {
 
 /// The encoding of a view, little-endian: name with a two-byte length, capacity 4, waiter count 4, total holder count
 /// 4, record version 8, count of the holders that follow 4; then for each holder claim 8, token 8, TTL 8, remaining time
-/// 8, capacity 4, label and value with a two-byte length each.
+/// 8, capacity 4, label and value with a two-byte length each; then the count of the lock-delays 1, and for each claim
+/// 8, token 8, remaining time 8, label with a two-byte length.
 extension LeaseView {
     /// The minimum size of an encoded holder, used to reject impossible counts.
     private static let minHolderBytes = 40
@@ -79,6 +99,13 @@ extension LeaseView {
             bytes.append(prefixedText: holder.label)
             bytes.append(uint16: UInt16(clamping: holder.value.count))
             bytes.append(contentsOf: holder.value.prefix(Int(UInt16.max)))
+        }
+        bytes.append(UInt8(min(lockDelays.count, Limits.lockDelaysPerView)))
+        for delay in lockDelays.prefix(Limits.lockDelaysPerView) {
+            bytes.append(uint64: delay.claimID.rawValue)
+            bytes.append(uint64: delay.token.rawValue)
+            bytes.append(uint64: UInt64(bitPattern: delay.remaining.rawValue))
+            bytes.append(prefixedText: delay.label)
         }
     }
 
@@ -104,12 +131,22 @@ extension LeaseView {
                     claimID: claim, token: token, label: holder, value: value, ttl: ttl, remaining: remaining,
                     capacity: capacity))
         }
+        let delayCount = Int(try reader.byte())
+        guard delayCount <= Limits.lockDelaysPerView else { throw .invalid }
+        lockDelays = []
+        for _ in 0..<delayCount {
+            let claim = ClaimID(try reader.uint64())
+            let token = FencingToken(try reader.uint64())
+            let remaining = try reader.nanoseconds()
+            let label = try reader.prefixedText()
+            lockDelays.append(LockDelay(claimID: claim, token: token, label: label, remaining: remaining))
+        }
     }
 }
 
 /// One page of a list of leases, in the byte order of their names.
 package struct LeaseViewPage: Hashable, Sendable {
-    /// The leases with live claims.
+    /// The leases with live claims or lock-delays.
     package var leases: [LeaseView]
     /// Whether more leases follow. The next page starts after the last name of this one.
     package var hasMore: Bool

@@ -15,9 +15,9 @@ package struct ApplyOutput: Sendable {
     package internal(set) var renewalMargins: [Nanoseconds] = []
     /// The events of the entry in order: first those of the command, then expirations.
     package internal(set) var events: [AppliedEvent] = []
-    /// The claim that an administrator has ended, if it keeps its lease for some more time. The kind of the event names
-    /// the reason.
-    package internal(set) var scheduledEnd: AppliedEvent?
+    /// The claim that an administrator has revoked, if this entry does not end it: it keeps its lease for some more
+    /// time, or it was in its lock-delay.
+    package internal(set) var revocationWithoutEvent: AppliedEvent?
     /// The rules that the command has replaced.
     package internal(set) var replacedRules: [RightsRule]?
     /// Whether the command has revoked a credential, or removed expired ones.
@@ -71,7 +71,7 @@ package struct ApplyOutput: Sendable {
     mutating func removeAll() {
         outcome = nil
         isExecuted = false
-        scheduledEnd = nil
+        revocationWithoutEvent = nil
         futureClaim = nil
         replacedRules = nil
         hasRemovedCredentials = false
@@ -100,11 +100,10 @@ package struct ApplyOutput: Sendable {
                 valueCount: texts.count - start - nameCount, identityCount: 0))
     }
 
-    /// Records that an administrator has ended a claim that keeps its lease for some more time. Watchers learn of the
-    /// actual end.
-    mutating func recordScheduledEnd(
+    /// Sets ``revocationWithoutEvent``. Watchers learn only of the actual end of the claim.
+    mutating func recordRevocationWithoutEvent(
         _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote
-    ) { scheduledEnd = makeEvent(.ended(.revoked), slot, of: claimStore, note: note) }
+    ) { revocationWithoutEvent = makeEvent(.ended(.revoked), slot, of: claimStore, note: note) }
 
     private mutating func makeEvent(
         _ kind: EventKind, _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote?

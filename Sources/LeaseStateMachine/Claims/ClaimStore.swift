@@ -81,9 +81,14 @@ struct ClaimStore: Sendable {
 
     /// Finds a claim of a lease that is in its lock-delay.
     func lockDelayedClaim(_ id: ClaimID, ofLease lease: LeaseSlot) -> ClaimSlot? {
+        lockDelayedClaim(id).flatMap { claims[$0].lease == lease ? $0 : nil }
+    }
+
+    /// Finds a claim that is in its lock-delay.
+    func lockDelayedClaim(_ id: ClaimID) -> ClaimSlot? {
         var probe = lockDelayedByID.probe(hash(id.rawValue))
         while let slot = lockDelayedByID.next(&probe) {
-            if claims[slot].id == id { return claims[slot].lease == lease ? slot : nil }
+            if claims[slot].id == id { return slot }
         }
         return nil
     }

@@ -173,8 +173,10 @@ extension StateMachine {
         let holder = claimStore.leases[lease].holders.first
         let slot = holder == .none ? claimStore.newestLockDelayed(ofLease: lease) : holder
         let claim = claimStore.claims[slot]
-        return LeaseError.CurrentHolder(
+        var current = LeaseError.CurrentHolder(
             name: Text.string(claimStore.name(ofLease: lease)), holder: Text.string(claimStore.holder(ofClaim: slot)),
             token: claim.token, remaining: claim.deadline - logTime)
+        current.isLockDelay = holder == .none
+        return current
     }
 }

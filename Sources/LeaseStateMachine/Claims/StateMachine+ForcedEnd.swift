@@ -12,10 +12,12 @@ extension StateMachine {
         guard let slot = findLiveClaim(id, at: claimStore.claim(id), into: &output),
             claimStore.belongs(slot, toLeaseNamed: command.claim.name)
         else {
+            if command.mode == .now, let outcome = endLockDelay(command, by: identity, into: &output) { return outcome }
             return .refused(
                 endedClaimStore.reason(of: id, name: command.claim.name).map { .ended($0) } ?? .claimUnknown)
         }
-        if isRestored(id) { return .refused(.ended(.restored)) }
+        // A claim from before a restore cannot be renewed anyway.
+        if isRestored(id), command.mode != .now { return .refused(.ended(.restored)) }
         let note = endNote(of: command, by: identity)
         if !recordStore.isEmpty { removeHolder(slot, mayDelete: true, into: &output) }
         guard case .afterGrace(let grace) = command.mode, claimStore.claims[slot].phase == .holding else {
@@ -33,11 +35,27 @@ extension StateMachine {
             claimStore.setForcedEnd(
                 of: slot, movesDeadline ? .afterGrace : .atDeadline,
                 note: keepsText ? note : EndNote(by: note.by, note: ""))
-            output.recordScheduledEnd(slot, of: claimStore, note: note)
+            output.recordRevocationWithoutEvent(slot, of: claimStore, note: note)
             claimStore.extendDeadline(of: slot, to: logTime + grace)
             longestHold.record(grace + claimStore.details(ofClaim: slot).lockDelay, at: logTime)
         }
         return .endForced(claim: id, status(ofLive: slot))
+    }
+
+    /// Frees the slot of a claim that has ended. Returns nil unless its lock-delay runs.
+    private mutating func endLockDelay(
+        _ command: borrowing ForcedEndView, by identity: RawSpan, into output: inout ApplyOutput
+    ) -> Outcome? {
+        guard let slot = claimStore.lockDelayedClaim(command.claim.id), claimStore.claims[slot].deadline > logTime,
+            claimStore.belongs(slot, toLeaseNamed: command.claim.name)
+        else { return nil }
+        marks.hit(.lockDelayRevoked)
+        let lease = claimStore.claims[slot].lease
+        let note = endNote(of: command, by: identity)
+        output.recordRevocationWithoutEvent(slot, of: claimStore, note: note)
+        claimStore.remove(slot)
+        grantWaiters(ofLease: lease, into: &output)
+        return .endForced(claim: command.claim.id, .ended(.revoked, note: note))
     }
 
     /// Who ends the claim, and why. That is the verified identity, if there is one.

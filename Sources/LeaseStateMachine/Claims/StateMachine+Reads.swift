@@ -48,14 +48,15 @@ extension StateMachine {
     }
 
     /// Appends the encoded ``LeaseView`` of a lease. To read further holders, pass the last claim of the previous view.
-    /// - Complexity: O(holders shown), or O(claims of the lease) if an expiration is due.
+    /// - Complexity: O(holders shown + lock-delays), or O(claims of the lease) if an expiration is due.
     package func encodeLease(named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
             bytes.append(shortBytes: name)
             bytes.append(uint32: 1)
             for _ in 0..<2 { bytes.append(uint32: 0) }
             bytes.append(uint64: recordVersion(ofLeaseNamed: name))
-            return bytes.append(uint32: 0)
+            bytes.append(uint32: 0)
+            return bytes.append(0)
         }
         _ = encodeLease(slot, after: claim, into: &bytes)
     }
@@ -68,7 +69,9 @@ extension StateMachine {
     /// The approximate size of an encoded view of a lease.
     /// - Complexity: O(holders in the view).
     package func viewByteCount(ofLeaseNamed name: RawSpan) -> Int {
-        claimStore.lease(named: name).map { visitHolders(ofLease: $0, after: ClaimID(0)) { _, _ in } } ?? 0
+        guard let lease = claimStore.lease(named: name) else { return 0 }
+        let delayCount = min(Int(claimStore[.lockDelayed, lease].count), Limits.lockDelaysPerView)
+        return visitHolders(ofLease: lease, after: ClaimID(0)) { _, _ in } + delayCount * (26 + Limits.holderBytes)
     }
 
     /// Whether a fencing token belongs to a current holder, for resources that cannot store the highest token
@@ -105,7 +108,7 @@ extension StateMachine {
     /// Appends one ``LeaseViewPage`` of the leases whose names begin with `prefix` and come after `after`, in byte order.
     /// A page ends after `limit` leases or about `maxBytes` of their encoding.
     /// - Complexity: O(size of the page + expired claims skipped).
-    /// - Parameter includesIdentities: Appends the identity of each holder in the page, with a two-byte length.
+    /// - Parameter includesIdentities: Appends the identity of each holder and lock-delay, with a two-byte length.
     /// - Returns: How many claims it has examined to find those that have expired.
     @discardableResult
     package func encodeList(
@@ -123,6 +126,9 @@ extension StateMachine {
             let identitiesStart = identities.count
             if includesIdentities {
                 _ = visitHolders(ofLease: slot, after: ClaimID(0)) { claim, _ in
+                    identities.append(shortBytes: claimStore.identity(ofClaim: claim))
+                }
+                for claim in shownLockDelays(ofLease: slot) {
                     identities.append(shortBytes: claimStore.identity(ofClaim: claim))
                 }
             }
@@ -146,6 +152,7 @@ extension StateMachine {
             if !claimStore.hasNothingDue(onLease: slot, at: logTime) {
                 examined += claimStore.claimCount(ofLease: slot)
             }
+            examined += Int(claimStore[.lockDelayed, slot].count)
             guard isVisible(slot) else { continue }
             let isFull = visited >= min(limit, Limits.leasesPerPage) || bytes >= maxBytes
             if visited > 0, isFull || examined > Limits.examinedClaimsPerPage { return (true, examined) }
@@ -158,17 +165,40 @@ extension StateMachine {
     /// Whether readers can see the lease: it has a live claim, or a slot that a lock-delay keeps taken.
     private func isVisible(_ lease: LeaseSlot) -> Bool {
         if claimStore.hasNothingDue(onLease: lease, at: logTime) { return true }
-        var next = claimStore[.lockDelayed, lease].first
-        while next != .none {
-            if claimStore.claims[next].deadline > logTime { return true }
-            next = claimStore.claims[next].next
+        return liveCount(.holding, ofLease: lease) > 0 || liveCount(.waiting, ofLease: lease) > 0
+            || !shownLockDelays(ofLease: lease).isEmpty
+    }
+
+    /// The oldest claims whose lock-delays run, including holders whose expiration is not recorded yet.
+    /// - Complexity: O(lock-delays), or O(claims of the lease) if an expiration is due.
+    private func shownLockDelays(ofLease lease: LeaseSlot) -> [ClaimSlot] {
+        var shown: [ClaimSlot] = []
+        func collect(_ phase: ClaimPhase) {
+            var next = claimStore[phase, lease].first
+            while next != .none {
+                let row = claimStore.claims[next]
+                defer { next = row.next }
+                guard remainingLockDelay(of: next) > .zero else { continue }
+                if shown.count == Limits.lockDelaysPerView, let newest = shown.last {
+                    guard row.id < claimStore.claims[newest].id else { continue }
+                    shown.removeLast()
+                }
+                shown.insert(next, at: shown.firstIndex { claimStore.claims[$0].id > row.id } ?? shown.count)
+            }
         }
-        next = claimStore.leases[lease].holders.first
-        while next != .none {
-            if claimStore.claims[next].deadline + claimStore.details(ofClaim: next).lockDelay > logTime { return true }
-            next = claimStore.claims[next].next
+        collect(.lockDelayed)
+        if !claimStore.hasNothingDue(onLease: lease, at: logTime) { collect(.holding) }
+        return shown
+    }
+
+    /// How long a former holder still keeps its slot taken. Zero for a live holder.
+    private func remainingLockDelay(of slot: ClaimSlot) -> Nanoseconds {
+        var end = claimStore.claims[slot].deadline
+        if claimStore.claims[slot].phase == .holding {
+            guard end <= logTime else { return .zero }
+            end = end + claimStore.details(ofClaim: slot).lockDelay
         }
-        return liveCount(.waiting, ofLease: lease) > 0
+        return end > logTime ? end - logTime : .zero
     }
 
     /// The number of claims in a phase that have not expired.
@@ -236,7 +266,21 @@ extension StateMachine {
         }
         bytes.overwrite(uint32: count, at: countOffset)
         if count > 0 { bytes.overwrite(uint32: smallestCapacity, at: capacityOffset) }
-        return viewBytes
+        return viewBytes + encodeLockDelays(ofLease: lease, into: &bytes)
+    }
+
+    /// Returns how many bytes it has appended.
+    private func encodeLockDelays(ofLease lease: LeaseSlot, into bytes: inout [UInt8]) -> Int {
+        let start = bytes.count
+        let shown = shownLockDelays(ofLease: lease)
+        bytes.append(UInt8(shown.count))
+        for slot in shown {
+            bytes.append(uint64: claimStore.claims[slot].id.rawValue)
+            bytes.append(uint64: claimStore.claims[slot].token.rawValue)
+            bytes.append(uint64: UInt64(bitPattern: remainingLockDelay(of: slot).rawValue))
+            bytes.append(shortBytes: claimStore.holder(ofClaim: slot))
+        }
+        return bytes.count - start
     }
 
     private func recordVersion(ofLeaseNamed name: RawSpan) -> UInt64 {

@@ -70,6 +70,8 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case lockDelayBegun
     /// A slot became free at the end of its lock-delay.
     case lockDelayOver
+    /// An administrator ended a lock-delay.
+    case lockDelayRevoked
     /// An administrator ended a holder as of its deadline or after a grace period.
     case forcedEndScheduled
     /// An administrator ended a claim immediately.

@@ -29,7 +29,9 @@ extension StateMachine {
         case .complete(let claim): work = completionWork(claimStore.claim(claim.id), at: time, pending)
         case .cancel(let cancel):
             work = endWork(claim(cancelledBy: cancel, of: command.header.identity), at: time, pending)
-        case .forceEnd(let end): work = Work.record + endWork(claimStore.claim(end.claim.id), at: time, pending)
+        case .forceEnd(let end):
+            let slot = claimStore.claim(end.claim.id) ?? claimStore.lockDelayedClaim(end.claim.id)
+            work = Work.record + endWork(slot, at: time, pending)
         case .transfer(let transfer): work = transferWork(of: transfer, at: time, pending)
         case .update(let update):
             work = claimStore.claim(update.claim.id).map { accessWork(claimStore.claims[$0].lease, at: time) } ?? 0

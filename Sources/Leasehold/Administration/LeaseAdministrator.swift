@@ -36,7 +36,8 @@ public struct LeaseAdministrator: Sendable {
     ///   - grace: How long the holder may keep the lease, at most one day. A claim never ends before its current
     ///     deadline.
     ///   - immediately: Others can get the lease at once. The holder may continue until it learns of it. Meanwhile only
-    ///     its token protects the resource. It cannot be combined with a grace period.
+    ///     its token protects the resource. It also ends the claim's lock-delay, and cannot be combined with a grace
+    ///     period.
     ///   - note: The reason, up to 255 bytes of plain text.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Returns: How long the claim can still hold the lease. Zero if it has ended.

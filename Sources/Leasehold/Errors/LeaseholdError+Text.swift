@@ -52,7 +52,8 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
                 .init(
                     name: "the lease", holder: holder, token: FencingToken(token.rawValue),
                     remaining: Nanoseconds(remaining)))
-            return (error.errorCode, "\(error.reason); the argument wait: says how long to wait for it")
+            let reason = "\(error.reason), or is blocked that long by this holder's lock-delay"
+            return (error.errorCode, "\(reason); the argument wait: says how long to wait for it")
         case .ended(let reason): return (.lost, LeaseError.describeEnd("\(reason)"))
         case .argumentInvalid(let reason): return (.usage, reason)
         case .staleToken: return (.staleToken, "the token belongs to no current holder: refuse its request")

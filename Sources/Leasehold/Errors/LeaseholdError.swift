@@ -35,6 +35,7 @@ internal import LeaseholdBase
     /// Why a request was refused.
     @nonexhaustive public enum Refusal: Hashable, Sendable {
         /// Another client holds the lease: its label and token, and how long the lease lasts unless it is renewed.
+        /// During a lock-delay, these describe the former holder: see ``LeaseStatus/lockDelays``.
         case held(by: String, token: Lease.Token, remaining: Duration)
         /// The name is empty, longer than 255 bytes, or contains control characters.
         case nameInvalid

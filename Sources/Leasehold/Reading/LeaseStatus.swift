@@ -26,6 +26,16 @@ public struct ReadPoint: Hashable, Sendable {
 
 /// A lease and its holders.
 public struct LeaseStatus: Hashable, Sendable {
+    /// A former holder that has lost the lease, and whose lock-delay still blocks other clients.
+    public struct LockDelay: Hashable, Sendable {
+        /// The claim that has ended. Revoking it with `immediately` ends the lock-delay.
+        public let claimID: Lease.ClaimID
+        /// The label of the former holder.
+        public let label: String
+        /// How long the lock-delay still lasts.
+        public let remaining: Duration
+    }
+
     /// The name of the lease.
     public let name: String
     /// ``Lease/unlimited`` for a service. Otherwise the smallest capacity among ``holders``, or 1 without any.
@@ -34,6 +44,8 @@ public struct LeaseStatus: Hashable, Sendable {
     public let holders: [LeaseHolder]
     /// The number of all holders.
     public let holderCount: Int
+    /// The running lock-delays, the oldest claim first. At most 100.
+    public let lockDelays: [LockDelay]
     /// The number of claims in the queue.
     public let waiterCount: Int
     /// The version of the lease's record, or nil if it has none.
@@ -52,13 +64,16 @@ public struct LeaseStatus: Hashable, Sendable {
         waiterCount = Int(view.waiterCount)
         recordVersion = view.recordVersion > 0 ? view.recordVersion : nil
         holders = view.holders.map { LeaseHolder($0) }
+        lockDelays = view.lockDelays.map {
+            LockDelay(claimID: Lease.ClaimID($0.claimID), label: $0.label, remaining: Duration($0.remaining))
+        }
         self.readPoint = readPoint
     }
 }
 
 /// A page of leases, in the byte order of their names.
 public struct LeasePage: Hashable, Sendable {
-    /// The leases. Each has at least one holder.
+    /// The leases. Each has a holder, a waiter or a lock-delay.
     public let leases: [LeaseStatus]
     /// Whether there are more leases after the last of this page.
     public let hasMore: Bool

@@ -29,16 +29,23 @@ package struct AffectedHolders: Sendable {
 
     /// Adds the affected holders of a page that was requested with identities.
     package mutating func add(_ page: LeasePageResponse) {
-        let held = page.page.leases.flatMap { lease in lease.holders.map { (lease.name, $0.claimID) } }
-        for ((name, claim), identity) in zip(held, page.identities) {
-            let (who, lease) = (Array(identity.utf8), Array(name.utf8))
-            guard unsafe old.allows(who.span.bytes, .hold, lease.span.bytes),
-                unsafe !new.allows(who.span.bytes, .hold, lease.span.bytes)
-            else { continue }
-            count += 1
-            guard holders.count < Self.maxListed else { continue }
-            holders.append(Holder(lease: name, claim: claim, identity: identity))
+        var identities = page.identities[...]
+        for lease in page.page.leases {
+            for (holder, identity) in zip(lease.holders, identities) {
+                addIfAffected(Holder(lease: lease.name, claim: holder.claimID, identity: identity))
+            }
+            identities = identities.dropFirst(lease.holders.count + lease.lockDelays.count)
         }
+    }
+
+    private mutating func addIfAffected(_ holder: Holder) {
+        let identity = Array(holder.identity.utf8)
+        let name = Array(holder.lease.utf8)
+        guard unsafe old.allows(identity.span.bytes, .hold, name.span.bytes),
+            unsafe !new.allows(identity.span.bytes, .hold, name.span.bytes)
+        else { return }
+        count += 1
+        if holders.count < Self.maxListed { holders.append(holder) }
     }
 
     /// The error that lists the holders. Nil if there are none.

@@ -7,16 +7,20 @@ internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
-/// Ends the holders under a prefix, or of an identity.
+/// Ends the holders under a prefix, or of an identity. An immediate revocation also ends their lock-delays.
 ///
 /// Each one gets a command of its own, with its claim ID. So a later holder of the same lease is never ended, and the
 /// cluster limits the work like that of any other client.
 struct BulkRevocation: ~Copyable {
     private var session: ClientSession
     private let arguments: Arguments
-    private let order: (ClaimReference) -> ForcedEnd
+    private let mode: ForcedEndMode
+    private let by: String
+    private let note: String
     private var claims: [ClaimReference] = []
-    /// A lease with more holders than a list names with their identities.
+    /// The lock-delays that match, whether or not the mode ends them.
+    private var lockDelayCount = 0
+    /// A lease with more holders or lock-delays than a list shows.
     private var uncheckedLease: String?
     private var endedCount = 0
     /// Claims that had ended by themselves.
@@ -26,18 +30,25 @@ struct BulkRevocation: ~Copyable {
     /// The most commands in flight.
     private static var window: Int { 128 }
 
-    init(_ arguments: Arguments, order: @escaping (ClaimReference) -> ForcedEnd) throws(CommandError) {
+    init(_ arguments: Arguments, mode: ForcedEndMode, by: String, note: String) throws(CommandError) {
         // In a script, an empty value is usually an unset variable.
         guard arguments.text("prefix") != "", arguments.text("identity") != "" else {
             throw CommandError(.usage, "--prefix and --identity must not be empty")
         }
         if let identity = arguments.text("identity") { try rejectPattern(identity) }
         session = try ClientSession(arguments)
-        (self.arguments, self.order) = (arguments, order)
+        self.arguments = arguments
+        self.mode = mode
+        self.by = by
+        self.note = note
     }
 
     mutating func run() throws(CommandError) -> Int32 {
         try findClaims()
+        if lockDelayCount > 0 {
+            let effect = mode == .now ? "they count as holders here" : "only --now ends them"
+            arguments.output.warn("matching lock-delays: \(lockDelayCount); \(effect)")
+        }
         guard let first = claims.first, let last = claims.last else {
             throw uncheckedError ?? CommandError(.notFound, "no holder matches, so there is nothing to end")
         }
@@ -67,7 +78,8 @@ struct BulkRevocation: ~Copyable {
     private var uncheckedError: CommandError? {
         uncheckedLease.map {
             CommandError(
-                .tooLarge, "\($0) has too many holders, so only the first were checked; end others with --claim")
+                .tooLarge,
+                "\($0) has too many claims, so only the first were checked; repeat the command, or use --claim")
         }
     }
 
@@ -87,15 +99,10 @@ struct BulkRevocation: ~Copyable {
                         uncheckedLease = lease.name
                     }
                 }
-                for holder in lease.holders {
-                    if let identity {
-                        guard let owner = identities.popFirst() else {
-                            throw CommandError(LeaseError.denied(identity: "this client", .administer, name: ""))
-                        }
-                        guard owner == identity else { continue }
-                    }
-                    claims.append(ClaimReference(id: holder.claimID, name: lease.name))
-                }
+                if mode == .now, lease.lockDelays.count == Limits.lockDelaysPerView { uncheckedLease = lease.name }
+                if let identity { try lease.keepClaims(of: identity, owners: &identities) }
+                lockDelayCount += lease.lockDelays.count
+                claims += lease.claims(endedBy: mode).map { ClaimReference(id: $0, name: lease.name) }
             }
             let count = claims.count
             line.update { "found \(count) holders" }
@@ -111,7 +118,7 @@ struct BulkRevocation: ~Copyable {
         defer { line.clear() }
         while inFlight > 0 || failure == nil && next < claims.count {
             while failure == nil, next < claims.count, inFlight < Self.window {
-                let command = Command.Operation.forceEnd(order(claims[next]))
+                let command = Command.Operation.forceEnd(ForcedEnd(claim: claims[next], mode: mode, by: by, note: note))
                 do throws(SubmissionError) {
                     _ = try session.loop.cores[session.coreIndex].submit(command, now: SystemClocks.monotonic)
                     (next, inFlight) = (next + 1, inFlight + 1)
@@ -150,5 +157,17 @@ struct BulkRevocation: ~Copyable {
         case .unknown: return .unknownOutcome(shownBy: "the same command without --force")
         }
         return nil
+    }
+}
+
+extension LeaseView {
+    /// Removes the holders and lock-delays of other identities.
+    /// - Parameter owners: The remaining identities of the page. Those of this lease are consumed.
+    fileprivate mutating func keepClaims(of identity: String, owners: inout ArraySlice<String>) throws(CommandError) {
+        guard owners.count >= holders.count + lockDelays.count else {
+            throw CommandError(LeaseError.denied(identity: "this client", .administer, name: ""))
+        }
+        holders = holders.filter { _ in owners.removeFirst() == identity }
+        lockDelays = lockDelays.filter { _ in owners.removeFirst() == identity }
     }
 }

@@ -24,7 +24,7 @@ extension Subcommand {
             and why at its next renewal, and releases it as soon as it has stopped. Until then no other client gets it.
 
             With --now it is free immediately. Until the holder notices, only resources that check fencing tokens are
-            protected, so use --now for holders that are certainly gone.
+            protected, so use --now for holders that are certainly gone. Only --now ends the lock-delay of a former holder.
 
             With --prefix, --identity or both, the command only says how many holders it would end. With --force it ends
             each of them like a single one. Waiters stay: to skip those of an identity, first use leasehold rule block.
@@ -76,20 +76,16 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
         throw CommandError(.usage, "--note can have at most \(Limits.noteBytes) bytes")
     }
     guard !isBulk else {
-        var revocation = try BulkRevocation(arguments) { ForcedEnd(claim: $0, mode: end, by: by, note: note) }
+        var revocation = try BulkRevocation(arguments, mode: end, by: by, note: note)
         return try revocation.run()
     }
     let name = arguments.positionals[0]
     let named = arguments.text("claim") == nil ? nil : try arguments.claimID()
     var session = try ClientSession(arguments)
-    let claim = if let named { named } else { try onlyHolder(of: name, &session) }
+    let claim = if let named { named } else { try session.onlyClaim(of: name, endedBy: end) }
     let order = ForcedEnd(
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
-    let answer = try session.perform { (core, now) throws(SubmissionError) in
-        try core.submit(.forceEnd(order), now: now)
-    }
-    guard case .outcome(.endForced(_, let status)) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
-    let remaining = status.remainingAfterForcedEnd
+    let remaining = try session.revoke(order).remainingAfterForcedEnd
     let result = JSON.endForced(order.claim, remaining: remaining)
     let endText = remaining > .zero ? "in \(formatRemaining(remaining)) at the latest" : "now"
     try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(endText)") {
@@ -98,17 +94,24 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     return 0
 }
 
-/// The claim that holds the lease, if there is exactly one.
-private func onlyHolder(of name: String, _ session: inout ClientSession) throws(CommandError) -> ClaimID {
-    let lease = try session.get(name, stale: false).lease
-    guard let holder = lease.holders.first else {
-        throw CommandError(.notFound, "nobody holds \(name), so there is nothing to end")
+extension ClientSession {
+    /// The claim that holds or blocks the lease, if there is exactly one.
+    fileprivate mutating func onlyClaim(of name: String, endedBy mode: ForcedEndMode) throws(CommandError) -> ClaimID {
+        let lease = try get(name, stale: false).lease
+        do { return try lease.onlyClaim(endedBy: mode, claimOption: "--claim") } catch { throw CommandError(error) }
     }
-    guard lease.holderCount == 1 else {
-        throw CommandError(
-            .usage,
-            "\(lease.holderCount) claims hold \(name): choose one with --claim; leasehold get \(name) lists them"
-        )
+
+    fileprivate mutating func revoke(_ order: ForcedEnd) throws(CommandError) -> ClaimStatus {
+        let answer: RequestAnswer
+        do throws(CommandError) {
+            answer = try perform { (core, now) throws(SubmissionError) in try core.submit(.forceEnd(order), now: now) }
+        } catch {
+            guard error.code == .lost else { throw error }
+            let advice = order.mode == .now ? "" : "; if it still blocks \(order.claim.name), use --now"
+            let message = "nothing was done: claim \(order.claim.id) has already ended\(advice)"
+            throw CommandError(.lost, message, details: error.details)
+        }
+        guard case .outcome(.endForced(_, let status)) = answer else { throw Self.unexpectedAnswerError(answer) }
+        return status
     }
-    return holder.claimID
 }

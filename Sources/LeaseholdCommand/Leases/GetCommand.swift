@@ -11,7 +11,10 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: [.stale, .boolean("wide", "show claim IDs and the queue too; not with --stale")] + Flag.client,
         summary: "Show who holds a lease.",
-        details: "If nobody holds the lease, the command prints its result, and exits with 66.",
+        details: """
+            If nobody holds the lease, the command prints its result, and exits with 66. The lock-delay of a former holder
+            can still block the lease. The result shows it.
+            """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/shown --ttl 1m\nleasehold get jobs/shown"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -28,7 +31,7 @@ extension Subcommand {
         }
         try arguments.output.write(report.json) { report.table }
         guard !answer.lease.holders.isEmpty else {
-            throw CommandError(.notFound, "nobody holds \(arguments.positionals[0])")
+            throw CommandError(.notFound, answer.lease.vacancyMessage)
         }
         return 0
     }

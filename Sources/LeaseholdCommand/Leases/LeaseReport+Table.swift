@@ -33,6 +33,13 @@ extension LeaseReport {
             for holder in lease.holders { table.append(Self.cells(of: holder)) }
             text += "\n" + table.text
         }
+        if !lease.lockDelays.isEmpty {
+            var table = Table([.text("lock-delay of"), .number("token"), .number("claim"), .number("remaining")])
+            for delay in lease.lockDelays {
+                table.append([delay.label, "\(delay.token)", "\(delay.claimID)", formatRemaining(delay.remaining)])
+            }
+            text += "\n" + table.text
+        }
         if let queue, !queue.isEmpty {
             var table = Table([.text("waits"), .number("claim"), .number("capacity"), .number("remaining")])
             for waiter in queue {
@@ -60,10 +67,16 @@ extension LeaseReport {
     /// The columns of a list. They add the name and the version of the record.
     package static let listColumns: [Table.Column] = [.text("name"), .number("record")] + columns
 
-    /// The lease's rows in a list, one per holder.
+    /// The lease's rows in a list, one per holder and lock-delay. A lease that has only waiters gets one row.
     package var rows: [[String]] {
         let version = lease.recordVersion > 0 ? "\(lease.recordVersion)" : "-"
-        return lease.holders.map { [lease.name, version] + Self.cells(of: $0) }
+        var rows = lease.holders.map(Self.cells)
+        for delay in lease.lockDelays {
+            let remaining = formatRemaining(delay.remaining)
+            rows.append(["(lock-delay of \(delay.label))", "\(delay.token)", "\(delay.claimID)", "", remaining, ""])
+        }
+        if rows.isEmpty, lease.waiterCount > 0 { rows = [["(\(lease.waiterCount) waiting)", "", "", "", "", ""]] }
+        return rows.map { [lease.name, version] + $0 }
     }
 }
 

@@ -54,6 +54,9 @@ package struct Output: Sendable {
         }
     }
 
+    /// Writes a line for people to standard error, about a command that may not have the intended effect.
+    func warn(_ text: String) { StandardStream.error.write("leasehold: \(printable(text))\n") }
+
     /// Writes an error to standard error: a line for people and, unless the format is `table`, one of JSON.
     package func write(_ failure: CommandError) {
         StandardStream.error.write(StandardStream.error.journalPrefix(.error) + render(failure))

@@ -154,7 +154,7 @@ struct APICall: HTTPCall {
             return HTTPResponse(.jobForgotten(name))
         case (.history, .history(let history)):
             return HTTPResponse(.object([("tenures", HistoryReport(tenures: history.tenures).json)]))
-        case (.forceEnd(let end), .lease(let found)): return try endOnlyHolder(end, found.lease, &core, now)
+        case (.forceEnd(let end), .lease(let found)): return try endOnlyClaim(end, found.lease, &core, now)
         case (.forceEnd(let end), .outcome(.endForced(let claim, let status))):
             let reference = ClaimReference(id: claim, name: end.claim.name)
             return HTTPResponse(.endForced(reference, remaining: status.remainingAfterForcedEnd))
@@ -191,18 +191,14 @@ struct APICall: HTTPCall {
         return .claim(last.claimID)
     }
 
-    /// Ends the claim that holds the lease, if there is exactly one.
-    private mutating func endOnlyHolder(
+    /// Ends the claim that holds or blocks the lease, if there is exactly one.
+    private mutating func endOnlyClaim(
         _ end: ForcedEnd, _ lease: LeaseView, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
-        guard let holder = lease.holders.first else {
-            throw HTTPError(ErrorReport(.notFound, "nobody holds \(lease.name), so there is nothing to end"))
-        }
-        guard lease.holderCount == 1 else {
-            throw .usage("\(lease.holderCount) claims hold \(lease.name): choose one with 'claim'")
-        }
         var order = end
-        order.claim.id = holder.claimID
+        do { order.claim.id = try lease.onlyClaim(endedBy: end.mode, claimOption: "'claim'") } catch {
+            throw HTTPError(error)
+        }
         try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
             try core.submit(.forceEnd(order), timeout: timeout, now: now)
         }

@@ -195,7 +195,7 @@ package struct APIRoute: Sendable {
             .get, prefix + "cluster", .cluster, "Read the cluster ID and the log time, for a first request ID"),
         APIRoute(
             .post, prefix + "revoke", .revoke, "End another client's lease: it is no longer renewed",
-            [name, APIParameter("now", .boolean, "free the lease at once, although its holder may still work")]
+            [name, APIParameter("now", .boolean, "free it at once, despite a working holder or a lock-delay")]
                 + forcedEnd),
         APIRoute(.get, prefix + "openapi.json", .openAPI, "Read this description"),
         APIRoute(.get, "/", .page, "Show the cluster to a person, in a browser"),

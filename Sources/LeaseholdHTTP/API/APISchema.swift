@@ -10,7 +10,7 @@ enum APISchema: String, CaseIterable {
     case claimReference, renewalResult, watchLine
     case grant, renewal, waitingClaim, renewalBatch
     case releaseResult, transferResult, cancelResult, updateResult, revokeResult, tokenStatus
-    case holder, waiter, lease, listedLease, leasePage, member, memberPage, tenure, history
+    case holder, lockDelay, waiter, lease, listedLease, leasePage, member, memberPage, tenure, history
     case record, recordPage, recordVersion, leaseEvent, recordEvent
     case completion, jobSuccess, jobFailure, job, jobPage, forgetResult
     case worker, partition, partitionGroup, assignment
@@ -69,6 +69,8 @@ enum APISchema: String, CaseIterable {
                 "newest": .one(.token), "index": .integer,
             ])
 
+        case .lockDelay:
+            .object(["claim": .one(.claimID), "token": .one(.token), "holder": .string, "remaining_ms": .integer])
         case .holder: .object(Self.holderKeys, ["capacity": .one(.capacity)], optional: ["value_base64": .string])
         case .waiter:
             .object(["claim": .one(.claimID), "holder": .string, "capacity": .one(.capacity), "remaining_ms": .integer])
@@ -200,8 +202,9 @@ enum APISchema: String, CaseIterable {
         "remaining_ms": .integer,
     ]
     private static let leaseKeys: JSONSchema.Keys = [
-        "name": .one(.leaseName), "capacity": .one(.capacity), "holders": .list(.holder), "waiter_count": .integer,
-        "record_version": .nullable(.decimal), "index": .integer,
+        "name": .one(.leaseName), "capacity": .one(.capacity), "holders": .list(.holder),
+        "lock_delays": .list(.lockDelay), "waiter_count": .integer, "record_version": .nullable(.decimal),
+        "index": .integer,
     ]
     private static let runKeys: JSONSchema.Keys = [
         "occurrence": .string, "holder": .string, "token": .one(.token), "claim": .one(.claimID),

@@ -17,7 +17,7 @@ extension AuditLog {
             switch event.kind {
             case .queued, .updated, .record: continue
             case .granted: write(event, of: output, "grant", header)
-            case .ended where event.claimID == forced:
+            case .ended where event.claimID == forced && output.revocationWithoutEvent == nil:
                 write(event, of: output, "revoke", outcome: "ended", header)
             // A waiter has never held the lease.
             case .ended where event.token.rawValue == 0: continue
@@ -25,8 +25,8 @@ extension AuditLog {
             case .ended(let reason): write(event, of: output, "end", outcome: reason.description, header)
             }
         }
-        if let event = output.scheduledEnd {
-            write(event, of: output, "revoke", outcome: "ending", header)
+        if let event = output.revocationWithoutEvent {
+            write(event, of: output, "revoke", outcome: forced == nil ? "ending" : "lock_delay_ended", header)
         }
     }
 

@@ -9,7 +9,8 @@ extension ErrorReport {
         var (advice, details): (String?, [JSON.Member]) = (nil, [])
         switch error {
         case .held(let held):
-            advice = "\(waitOption) says how long to wait for it"
+            let remedy = held.isLockDelay ? ", and leasehold revoke --now ends the lock-delay" : ""
+            advice = "\(waitOption) says how long to wait for it\(remedy)"
             details = [
                 ("name", .string(held.name)), ("holder", .string(held.holder)),
                 ("token", .decimalString(held.token.rawValue)),
@@ -21,7 +22,7 @@ extension ErrorReport {
         case .claimUnknown: advice = "leasehold get --wide shows the current ones"
         case .notWaiting: advice = "leasehold get --wide shows the queue"
         case .transferBlocked: advice = "release the lease, or see leasehold get --wide"
-        case .quotaExceeded(_, 1...): advice = "try again when some have ended"
+        case .quotaExceeded(_, 1...): advice = "try again when some have ended: leasehold list shows them"
         case .budgetExceeded(let service, let available, let expected):
             // If all members are available, waiting does not help: the service is too small for its budget.
             advice =

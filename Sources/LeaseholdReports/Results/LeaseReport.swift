@@ -24,7 +24,7 @@ package struct LeaseReport: Hashable, Sendable {
         var members: [JSON.Member] = [
             ("name", .string(lease.name)), ("capacity", .capacity(lease.capacity)),
             ("holders", .array(lease.holders.map { Self.json($0, showsCapacity: true) })),
-            ("waiter_count", .number(lease.waiterCount)),
+            ("lock_delays", .array(lease.lockDelays.map(\.json))), ("waiter_count", .number(lease.waiterCount)),
             ("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null),
             ("index", .number(index.rawValue)),
         ]
@@ -70,6 +70,15 @@ package struct LeaseReport: Hashable, Sendable {
 
     /// A value as text. Nil if it is not UTF-8.
     package static func text(_ value: [UInt8]) -> String? { unsafe String(validating: value.span.bytes) }
+}
+
+extension LeaseView.LockDelay {
+    fileprivate var json: JSON {
+        .object([
+            ("claim", .claim(claimID)), ("token", .decimalString(token.rawValue)), ("holder", .string(label)),
+            ("remaining_ms", .number(remaining.milliseconds)),
+        ])
+    }
 }
 
 extension JSON {

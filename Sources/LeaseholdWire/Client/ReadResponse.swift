@@ -72,7 +72,8 @@ package struct LeaseResponse: Hashable, Sendable {
 package struct LeasePageResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     package var page: LeaseViewPage
-    /// The identity of each holder in the page, lease by lease. Empty unless an administrator has requested them.
+    /// For each lease of the page, the identities of its holders, and then those of its lock-delays. Empty unless an
+    /// administrator has requested them.
     package var identities: [String]
 
     package init(metadata: ReadMetadata, page: LeaseViewPage, identities: [String] = []) {
@@ -87,9 +88,8 @@ package struct LeasePageResponse: Hashable, Sendable {
         page = try LeaseViewPage(decoding: &reader)
         identities = []
         while reader.remaining > 0 { identities.append(try reader.longText(upTo: Identity.maxBytes)) }
-        guard identities.isEmpty || identities.count == page.leases.reduce(0, { $0 + $1.holders.count }) else {
-            throw .invalid
-        }
+        let claimCount = page.leases.reduce(0) { $0 + $1.holders.count + $1.lockDelays.count }
+        guard identities.isEmpty || identities.count == claimCount else { throw .invalid }
     }
 }
 

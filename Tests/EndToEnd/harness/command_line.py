@@ -16,7 +16,7 @@ GRANT = TENURE + ["record"]
 RELEASE = ["name", "claim", "released", "reason"]
 UPDATE = ["name", "claim"]
 CANCEL = ["name", "cancelled"]
-LEASE = ["name", "capacity", "holders", "waiter_count", "record_version", "index"]
+LEASE = ["name", "capacity", "holders", "lock_delays", "waiter_count", "record_version", "index"]
 HOLDER = ["claim", "token", "holder", "capacity", "value", "remaining_ms"]
 STATUS = [
     "cluster",

@@ -401,6 +401,10 @@ def _lease(reader):
         holder["remaining"], holder["capacity"] = reader.signed() / 1e9, reader.number(4)
         holder["holder"], holder["value"] = reader.text(2), reader.slice(reader.number(2))
         lease["holders"].append(holder)
+    lease["lock_delays"] = [
+        {"claim": reader.number(8), "token": reader.number(8), "remaining": reader.signed() / 1e9, "holder": reader.text(2)}
+        for _ in range(reader.number(1))
+    ]
     return lease
 
 

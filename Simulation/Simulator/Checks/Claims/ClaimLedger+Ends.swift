@@ -30,6 +30,15 @@ extension ClaimLedger {
         return name
     }
 
+    /// Only an immediate revocation ends a lock-delay early.
+    func endRevokedLockDelay(_ entry: StampedEntry, _ command: Command?, _ findings: inout Findings) {
+        guard case .forceEnd(let end) = command?.operation, end.mode == .now, case .endForced = output.outcome,
+            let lease = leases.firstIndex(where: { $0.delayedSlots.contains { $0.claim == end.claim.id } })
+        else { return }
+        checkRight(of: command?.header.identity, .manage, leases[lease].name, entry, "ends a lock-delay", &findings)
+        leases[lease].delayedSlots.removeAll { $0.claim == end.claim.id }
+    }
+
     func checkRenewal(
         _ item: Renewal, _ status: ClaimStatus, _ entry: StampedEntry, _ findings: inout Findings
     ) {

@@ -256,6 +256,8 @@ final class ClaimLedger {
             if position == writePosition, let newWrite, let command {
                 checkWriter(newWrite.write, command.header, entry, &findings)
             }
+            // The entry may first record the expiration that begins the lock-delay.
+            endRevokedLockDelay(entry, command, &findings)
             guard position < output.events.count else { break }
             let event = output.events[position]
             switch event.kind {

@@ -284,6 +284,7 @@ extension LeaseError {
                 name: try fields.string("name"), holder: try fields.string("holder"), token: try fields.token(),
                 remaining: try fields.time("remaining"))
             held.waiter = (try? fields.string("waiter")) ?? ""
+            held.isLockDelay = fields.has("lockDelay")
             self = .held(held)
         case "ended": self = .ended(try fields.reason("reason"))
         case "state_full":
@@ -331,6 +332,13 @@ extension LeaseView {
                 ? UInt32(try fields.number("holderCount", max: UInt64(UInt32.max))) : nil,
             waiterCount: UInt32(try fields.number("waiters", max: UInt64(UInt32.max))),
             recordVersion: fields.has("recordVersion") ? try fields.number("recordVersion", max: .max) : 0)
+        for value in fields.has("lockDelays") ? try fields.list("lockDelays") : [] {
+            let delay = try JSONFields(value)
+            lockDelays.append(
+                LockDelay(
+                    claimID: try delay.claim(), token: try delay.token(), label: try delay.string("holder"),
+                    remaining: try delay.time("remaining")))
+        }
     }
 }
 

@@ -296,6 +296,7 @@ extension LeaseError {
                 field("is", nameInHistory), field("name", held.name), field("holder", held.holder),
                 field("token", held.token.rawValue), field("remaining", held.remaining),
             ] + (held.waiter.isEmpty ? [] : [field("waiter", held.waiter)])
+                + (held.isLockDelay ? [("lockDelay", JSON.bool(true))] : [])
         case .ended(let reason): [field("is", nameInHistory), field("reason", "\(reason)")]
         case .stateFull(let kind): [field("is", nameInHistory), field("largest", kind.name)]
         case .alreadyDone(let completion): [field("is", nameInHistory)] + completion.members
@@ -324,10 +325,16 @@ extension LeaseView {
                 field("remaining", holder.remaining), field("capacity", UInt64(holder.capacity)),
             ])
         }
+        let delays = lockDelays.map { delay -> JSON in
+            .object([
+                field("claim", delay.claimID.rawValue), field("token", delay.token.rawValue),
+                field("holder", delay.label), field("remaining", delay.remaining),
+            ])
+        }
         return .object([
             field("name", name), field("capacity", UInt64(capacity)), field("waiters", UInt64(waiterCount)),
             field("holderCount", UInt64(holderCount)), field("recordVersion", recordVersion),
-            ("holders", .array(holders)),
+            ("holders", .array(holders)), ("lockDelays", .array(delays)),
         ])
     }
 }

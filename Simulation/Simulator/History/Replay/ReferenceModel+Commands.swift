@@ -93,7 +93,10 @@ extension ReferenceModel {
                 name: name, holder: first.holder, token: grant.token, remaining: first.deadline - logTime)
         }
         return lockDelays.filter { $0.name == name }.max { $0.claim < $1.claim }.map {
-            LeaseError.CurrentHolder(name: name, holder: $0.holder, token: $0.token, remaining: $0.until - logTime)
+            var held = LeaseError.CurrentHolder(
+                name: name, holder: $0.holder, token: $0.token, remaining: $0.until - logTime)
+            held.isLockDelay = true
+            return held
         }
     }
 

@@ -21,10 +21,15 @@ extension ReferenceModel {
             note = EndNote(by: header.identity, note: given + separator + forcedEnd.note)
         }
         expireAndGrant(leaseOf: id)
+        let delay = lockDelays.firstIndex { $0.claim == id && $0.until > logTime && (name.isEmpty || $0.name == name) }
+        if let delay, forcedEnd.mode == .now {
+            grantNextWaiter(of: lockDelays.remove(at: delay).name)
+            return .endForced(claim: id, .ended(.revoked, note: note))
+        }
         guard let position = activeClaimIndex(id, name, nil) else {
             return .refused(endedClaim(id, name, nil).map { .ended($0.reason) } ?? .claimUnknown)
         }
-        if id <= restoredThrough { return .refused(.ended(.restored)) }
+        if id <= restoredThrough, forcedEnd.mode != .now { return .refused(.ended(.restored)) }
         let claim = claims[position]
         removeHolder(claim, mayDelete: true)
         guard claim.grant != nil, case .afterGrace(let grace) = forcedEnd.mode else {

@@ -16,15 +16,28 @@ extension ReferenceModel {
                 LeaseView.Holder(
                     claimID: claim.id, token: claim.grant?.token ?? FencingToken(0), label: claim.holder,
                     value: claim.value, ttl: claim.ttl, remaining: claim.deadline - logTime, capacity: claim.capacity)
-            }, holderCount: UInt32(holders.count), waiterCount: UInt32(queue(for: name).count), recordVersion: version)
+            }, holderCount: UInt32(holders.count), waiterCount: UInt32(queue(for: name).count), recordVersion: version,
+            lockDelays: Array(runningLockDelays(of: name).prefix(Limits.lockDelaysPerView)))
+    }
+
+    /// A lock-delay begins at the holder's deadline, whether or not its end is recorded.
+    private func runningLockDelays(of name: String) -> [LeaseView.LockDelay] {
+        var found: [LeaseView.LockDelay] = []
+        for delay in lockDelays where delay.name == name && delay.until > logTime {
+            found.append(
+                .init(claimID: delay.claim, token: delay.token, label: delay.holder, remaining: delay.until - logTime))
+        }
+        for claim in claims where claim.name == name && !isAlive(claim) {
+            let until = claim.deadline + claim.lockDelay
+            guard let grant = claim.grant, until > logTime else { continue }
+            found.append(.init(claimID: claim.id, token: grant.token, label: claim.holder, remaining: until - logTime))
+        }
+        return found.sorted { $0.claimID < $1.claimID }
     }
 
     /// Whether the lease has a holder, a waiter or a blocked slot.
     private func exists(_ name: String) -> Bool {
-        lockDelays.contains { $0.name == name && $0.until > logTime }
-            || claims.contains {
-                $0.name == name && (isAlive($0) || $0.grant != nil && $0.deadline + $0.lockDelay > logTime)
-            }
+        claims.contains { $0.name == name && isAlive($0) } || !runningLockDelays(of: name).isEmpty
     }
 
     /// A page of leases in byte order of their names.

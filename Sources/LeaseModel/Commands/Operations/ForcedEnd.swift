@@ -4,8 +4,8 @@ package import LeaseholdBase
 package enum ForcedEndMode: Hashable, Sendable {
     /// At the claim's deadline or after the grace period, whichever is later. The claim can no longer be renewed.
     case afterGrace(Nanoseconds)
-    /// Immediately, ignoring any lock-delay. The holder may consider the lease its own until its deadline; until then,
-    /// only the fencing token protects the resource.
+    /// Immediately. No lock-delay follows, and a running lock-delay ends. The holder may consider the lease its own
+    /// until its deadline; until then, only the fencing token protects the resource.
     case now
 }
 

@@ -120,6 +120,11 @@ package struct ClusterRights: Hashable, Sendable {
     /// Whether there is any lease to which an identity has a right.
     package func allowsAnyLease(_ identity: RawSpan, _ right: Right) -> Bool { allows(identity, right) { _ in true } }
 
+    /// Whether an identity may do anything at all.
+    package func givesAnyRight(to identity: [UInt8]) -> Bool {
+        unsafe allowsAnyLease(identity.span.bytes, .read) || allowsAnyLease(identity.span.bytes, .backup)
+    }
+
     /// Whether an identity has a right to all leases, or by a rule with a matching prefix.
     private func allows(_ identity: RawSpan, _ right: Right, wherePrefix matches: ([UInt8]) -> Bool) -> Bool {
         if identity.byteCount == 0, areOpenWithoutTLS { return true }

@@ -36,6 +36,7 @@ struct BulkRevocation: ~Copyable {
             throw CommandError(.usage, "--prefix and --identity must not be empty")
         }
         if let identity = arguments.text("identity") { try rejectPattern(identity) }
+        arguments.output.warnIfPattern(prefix: arguments.text("prefix") ?? "")
         session = try ClientSession(arguments)
         self.arguments = arguments
         self.mode = mode

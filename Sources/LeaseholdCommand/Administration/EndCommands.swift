@@ -86,6 +86,9 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     let order = ForcedEnd(
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
     let remaining = try session.revoke(order).remainingAfterForcedEnd
+    if case .afterGrace(let grace) = end, remaining > .zero, remaining + .seconds(1) < grace {
+        arguments.output.warnOfNoChange("the claim was revoked before, and the first grace period applies")
+    }
     let result = JSON.endForced(order.claim, remaining: remaining)
     let endText = remaining > .zero ? "in \(formatRemaining(remaining)) at the latest" : "now"
     try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(endText)") {

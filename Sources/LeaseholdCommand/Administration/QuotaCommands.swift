@@ -17,9 +17,7 @@ extension Subcommand {
         example: "leasehold quota list"
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
-        let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getSettings(now: now) }
-        guard case .settings(let known) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
-        let report = QuotaReport(quotas: known.quotas)
+        let report = QuotaReport(quotas: try session.readSettings().quotas)
         try arguments.output.write(report.json) { report.table }
         return 0
     }
@@ -42,10 +40,16 @@ extension Subcommand {
         let words = arguments.positionals
         let quota = Quota(prefix: words[0], maxClaims: try parseQuotaLimit(words[1]))
         var session = try ClientSession(arguments)
+        let before = try session.readSettings().quotas.first { $0.quota.prefix == quota.prefix }?.quota.maxClaims
         let answer = try session.perform { (core, now) throws(SubmissionError) in
             try core.submit(.quota(quota), now: now)
         }
         guard case .outcome(.quotaChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
+        if before == quota.maxClaims {
+            let state = before == nil ? "had no quota; see leasehold quota list" : "already had that quota"
+            arguments.output.warnOfNoChange("'\(quota.prefix)' \(state)")
+        }
+        arguments.output.warnIfPattern(prefix: quota.prefix)
         let limit = quota.maxClaims.map { String($0) } ?? "unlimited"
         try arguments.output.write(
             .object([("prefix", .string(quota.prefix)), ("limit", .nullable(quota.maxClaims.map { .number($0) }))]),

@@ -22,7 +22,8 @@ extension Subcommand {
         let words = arguments.positionals
         let rule = try parseRule(identity: words[0], right: words[1], prefix: words.count > 2 ? words[2] : "")
         var session = try ClientSession(arguments)
-        let (rules, version) = try session.add(rule)
+        let (rules, version) = try session.add(rule, warningTo: arguments.output)
+        arguments.output.warnIfPattern(prefix: rule.prefix)
         try report(rules, version: version, to: arguments.output)
         return 0
     }
@@ -82,6 +83,11 @@ extension Subcommand {
         }
         if !arguments.has("force") { try session.requireNoLosses(from: current, to: file.rules) }
         let version = try session.changeRights(.setRules(file.rules, replacing: current.version))
+        // Even an empty file ends the access without TLS.
+        if file.rules == current.rules, !current.areOpenWithoutTLS {
+            arguments.output.warnOfNoChange("the cluster already had these rules")
+        }
+        for rule in file.rules { arguments.output.warnIfPattern(prefix: rule.prefix) }
         try report(file.rules, version: version, to: arguments.output)
         return 0
     }
@@ -134,7 +140,13 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let identity = try parseIdentity(arguments.positionals[0])
         var session = try ClientSession(arguments)
+        let before = try session.readRights()
         try session.changeRights(.block(identity))
+        if before.hasBlocked(identity) {
+            arguments.output.warnOfNoChange("\(identity) was already blocked")
+        } else if !before.givesAnyRight(to: Array(identity.utf8)) {
+            arguments.output.warn("\(identity) had no rights; compare its spelling with leasehold rule list")
+        }
         let index = try session.get(identity, stale: false).metadata.index
         let nodes = try ClusterProbe.waitUntilApplied(index, from: try arguments.endpoints())
         let credentials = try session.readCredentials().filter { $0.creator == identity }.map(\.id.description)
@@ -173,7 +185,11 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let identity = try parseIdentity(arguments.positionals[0])
         var session = try ClientSession(arguments)
+        let before = try session.readRights()
         try session.changeRights(.unblock(identity))
+        if !before.hasBlocked(identity) {
+            arguments.output.warnOfNoChange("\(identity) was not blocked; leasehold rule list shows who is")
+        }
         let result = JSON.object([("identity", .string(identity)), ("blocked", .bool(false))])
         try arguments.output.write(result, done: "\(identity) is not blocked") {
             fieldTable([("identity", identity), ("blocked", "no")])
@@ -182,16 +198,28 @@ extension Subcommand {
     }
 }
 
+extension ClusterRights {
+    fileprivate func hasBlocked(_ identity: String) -> Bool { blocked.contains { $0 == identity } }
+}
+
 extension ClientSession {
     /// How often a rule is added while other administrators change the rules.
     private static var maxAddAttempts: Int { 20 }
 
     /// Adds a rule unless it exists. Returns all rules, and their version.
-    fileprivate mutating func add(_ rule: RightsRule) throws(CommandError) -> (rules: [RightsRule], version: UInt64) {
+    fileprivate mutating func add(_ rule: RightsRule, warningTo output: Output) throws(CommandError) -> (
+        rules: [RightsRule], version: UInt64
+    ) {
         var attempts = 0
         while true {
             let current = try readRights()
-            if current.rules.contains(rule) { return (current.rules, current.version) }
+            if attempts == 0, current.hasBlocked(rule.identity) {
+                output.warn("\(rule.identity) is blocked, so no rule applies to it; see leasehold rule unblock")
+            }
+            if current.rules.contains(rule) {
+                output.warnOfNoChange("the rule already exists")
+                return (current.rules, current.version)
+            }
             let rules = current.rules + [rule]
             try requireWithinLimits(rules, context: "nothing was done")
             // The first rule restricts the clients without TLS.

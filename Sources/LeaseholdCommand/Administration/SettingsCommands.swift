@@ -13,9 +13,7 @@ extension Subcommand {
         example: "leasehold settings list"
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
-        let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getSettings(now: now) }
-        guard case .settings(let known) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
-        let settings = known.settings
+        let settings = try session.readSettings().settings
         let members = SettingKey.offered.map { (key: $0.jsonName, value: $0.json(settings[$0])) }
         try arguments.output.write(.object(members)) {
             var table = Table([.text("setting"), .number("value"), .text("meaning")])
@@ -41,6 +39,7 @@ extension Subcommand {
         let key = try SettingKey(named: words[0])
         let value = try key.parseValue(words[1])
         var session = try ClientSession(arguments)
+        let before = try session.readSettings().settings[key]
         let answer: RequestAnswer
         do throws(CommandError) {
             answer = try session.perform { (core, now) throws(SubmissionError) in
@@ -54,10 +53,19 @@ extension Subcommand {
                     + "delete records first, or stop the growth with leasehold quota set")
         }
         guard case .outcome(.settingsChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
+        if before == value { arguments.output.warnOfNoChange("\(key.name) was already \(key.text(value))") }
         try arguments.output.write(
             .object([(key.jsonName, key.json(value))]), done: "\(key.name) is \(key.text(value))"
         ) { fieldTable([(key.name, key.text(value))]) }
         return 0
+    }
+}
+
+extension ClientSession {
+    mutating func readSettings() throws(CommandError) -> SettingsResponse {
+        let answer = try perform { (core, now) throws(SubmissionError) in try core.getSettings(now: now) }
+        guard case .settings(let response) = answer else { throw Self.unexpectedAnswerError(answer) }
+        return response
     }
 }
 

@@ -1,7 +1,4 @@
-internal import CommandLineToolkit
 internal import LeaseholdBase
-internal import LeaseholdClientCore
-internal import LeaseholdSystem
 package import LeaseholdWire
 
 /// Tells an operator which parts of a manual membership change the automation would undo.
@@ -12,15 +9,6 @@ package struct AutomationNotice {
 
     package init(_ status: NodeStatus) {
         (automation, before) = (status.automation, status.members.map(\.peerAddress))
-    }
-
-    /// Asks any node. A failure is left for the change itself to report.
-    init?(_ session: inout ClientSession) {
-        let answer = try? session.perform { (core, now) throws(SubmissionError) in
-            try core.getStatus(of: nil, timeout: .seconds(2), now: now)
-        }
-        guard case .status(let status) = answer else { return nil }
-        self.init(status)
     }
 
     /// - Parameter after: The peer addresses of the nodes after the change.
@@ -35,11 +23,5 @@ package struct AutomationNotice {
             + after.filter { !automation.declared.contains($0) }.map {
                 "\($0) is not in --nodes, so the automation removes it\(when); add it to the list\(advice)"
             }
-    }
-
-    func write(after list: MemberList) {
-        for line in lines(after: list.members.map(\.member.peerAddress)) {
-            StandardStream.error.write("leasehold: warning: \(printable(line))\n")
-        }
     }
 }

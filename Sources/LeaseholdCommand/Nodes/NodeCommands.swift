@@ -78,14 +78,33 @@ extension Subcommand {
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold node list"
         let request = MembershipChangeRequest(promote: promote, remove: remove, isForced: arguments.has("force"))
-        let notice = AutomationNotice(&session)
+        let before = session.statusBeforeChange()
         let answer = try session.perform { (core, now) throws(SubmissionError) in
             try core.changeMembers(request, now: now)
         }
         let list = try members(in: answer)
-        notice?.write(after: list)
+        if let before {
+            let isUnchanged = before.members.elementsEqual(list.members) {
+                $0.node == $1.member.id && $0.isVoter == $1.isVoter
+            }
+            if isUnchanged { arguments.output.warnOfNoChange("the nodes and their votes were already as shown") }
+            for line in AutomationNotice(before).lines(after: list.members.map(\.member.peerAddress)) {
+                arguments.output.warn(line)
+            }
+        }
         try NodeListReport.write(list, done: "the nodes are changed", to: arguments.output)
         return 0
+    }
+}
+
+extension ClientSession {
+    /// Asks any node. A failure is left for the change itself to report.
+    mutating func statusBeforeChange() -> NodeStatus? {
+        let answer = try? perform { (core, now) throws(SubmissionError) in
+            try core.getStatus(of: nil, timeout: .seconds(2), now: now)
+        }
+        guard case .status(let status) = answer else { return nil }
+        return status
     }
 }
 

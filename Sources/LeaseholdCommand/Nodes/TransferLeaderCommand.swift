@@ -22,12 +22,14 @@ extension Subcommand {
         let target = try arguments.positionals.first.map(parseNodeID)
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold status"
+        let before = session.statusBeforeChange()
         let answer = try session.perform { (core, now) throws(SubmissionError) in
             try core.transferLeadership(to: target, now: now)
         }
         guard case .leadershipTransferred(let hint) = answer, let node = hint.node else {
             throw ClientSession.unexpectedAnswerError(answer)
         }
+        if before?.term == hint.term { arguments.output.warnOfNoChange("node \(node) was already the leader") }
         let result = JSON.object([
             ("leader", .number(node.rawValue)), ("client_address", .string(hint.clientAddress)),
             ("term", .number(hint.term.rawValue)),

@@ -55,7 +55,16 @@ package struct Output: Sendable {
     }
 
     /// Writes a line for people to standard error, about a command that may not have the intended effect.
-    func warn(_ text: String) { StandardStream.error.write("leasehold: \(printable(text))\n") }
+    func warn(_ text: String) { StandardStream.error.write("leasehold: warning: \(printable(text))\n") }
+
+    /// Says that a command has succeeded without an effect. A repeated command must not fail a script.
+    func warnOfNoChange(_ reason: String) { warn("nothing has changed: \(reason)") }
+
+    /// A name can contain an asterisk, but the user probably means a wildcard.
+    func warnIfPattern(prefix: String) {
+        guard prefix.utf8.contains(UInt8(ascii: "*")) else { return }
+        warn("a prefix is not a pattern: '\(prefix)' matches only names that contain the * itself")
+    }
 
     /// Writes an error to standard error: a line for people and, unless the format is `table`, one of JSON.
     package func write(_ failure: CommandError) {

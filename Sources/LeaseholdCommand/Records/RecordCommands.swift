@@ -141,6 +141,7 @@ extension Subcommand {
         }
         var session = try ClientSession(arguments)
         let version = try session.write(write)
+        if content == nil, write.version == 0 { arguments.output.warnOfNoChange("\(write.name) had no record") }
         let done = "the record of \(write.name) was \(content == nil ? "deleted" : "written")"
         try arguments.output.write(.recordWritten(write.name, version: version), done: done) {
             fieldTable([("name", write.name), content == nil ? ("deleted", "yes") : ("version", "\(version)")])

@@ -26,7 +26,7 @@ package struct ClientTroubles: Sendable {
     package init() {}
 
     package mutating func record(_ trouble: ClientTrouble, _ rights: ClusterRights, now: MonotonicTime) {
-        guard Self.hasRights(trouble.identity, rights) else { return }
+        guard rights.givesAnyRight(to: trouble.identity.bytes) else { return }
         entries.removeAll { now - $0.lastAt > Self.lifetime }
         let code = trouble.problem.code
         if let known = entries.firstIndex(where: {
@@ -44,17 +44,12 @@ package struct ClientTroubles: Sendable {
             let troubles = entries.filter {
                 $0.trouble.problem.code == code && now - $0.lastAt <= Self.lifetime
                     && (code == .clientExpires || $0.lastAt - $0.since >= Self.minRefusalTime)
-                    && Self.hasRights($0.trouble.identity, rights)
+                    && rights.givesAnyRight(to: $0.trouble.identity.bytes)
             }.map(\.trouble)
             guard let first = troubles.first?.problem else { return nil }
             let others = troubles.dropFirst().map(\.identity.description).joined(separator: ", ")
             return Problem(
                 code, first.cause + (others.isEmpty ? "" : " (also affected: \(others))"), next: first.nextStep)
         }
-    }
-
-    private static func hasRights(_ identity: Identity, _ rights: ClusterRights) -> Bool {
-        let name = identity.bytes
-        return unsafe rights.allowsAnyLease(name.span.bytes, .read) || rights.allowsAnyLease(name.span.bytes, .backup)
     }
 }

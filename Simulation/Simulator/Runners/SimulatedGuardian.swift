@@ -22,6 +22,12 @@ final class SimulatedGuardian: SimulatedProcess {
         if isUp { world.scheduleTurn(self) }
     }
 
+    /// Forwards a signal that asks the command to end.
+    private func interruptCommand(now: MonotonicTime, _ world: World) {
+        state.commandInterrupted(now: now)
+        if command?.status == nil { command?.terminate(world) }
+    }
+
     /// Ends the process. The kernel then kills the command, but not its child.
     func terminate(_ world: World) {
         guard exchange(&isUp, with: false) else { return }
@@ -34,7 +40,9 @@ final class SimulatedGuardian: SimulatedProcess {
         guard let runner else { return }
         let now = reading(at: world.now).monotonic
         if command?.status != nil { state.commandExited(now: now) }
-        for message in exchange(&messages, with: []) { state.handleMessage(message) }
+        for message in exchange(&messages, with: []) {
+            if case .signal = message { interruptCommand(now: now, world) } else { state.handleMessage(message) }
+        }
         if !runner.isUp { state.runnerExited(now: now) }
         if hasReported { return finish(runner, world) }
         guard let command else {

@@ -156,6 +156,7 @@ final class SimulatedRunner: CoreProcess {
                 return world.scheduleTurn(guardian)
             case 2, 3: world.pause(self, for: time)
             case 4, 5: world.pause(guardian, for: time)
+            case 6: guardian.send(.signal(number: 2), world)
             default: break
             }
             scheduleFault(after: time + random.duration(in: .milliseconds(20)...ttl), world)

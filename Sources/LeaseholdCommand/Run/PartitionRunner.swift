@@ -14,6 +14,8 @@ struct PartitionRunner: ~Copyable {
     let plan: RunOptions
     var session: ClientSession
     private let signals: SignalQueue
+    /// Without a terminal, HUP asks for a reload.
+    private let hadTerminal = ControllingTerminal() != nil
     var worker: PartitionWorker
     var commands: PartitionCommands
     /// The requests in flight: at most one for each partition, the registration, its value and the assignment.
@@ -118,6 +120,7 @@ struct PartitionRunner: ~Copyable {
             switch signal {
             case .child: commands.receiveMessages()
             case .user1, .user2: commands.forward(signal)
+            case .hangUp where !hadTerminal: commands.forward(signal)
             default: worker.stop()
             }
         }

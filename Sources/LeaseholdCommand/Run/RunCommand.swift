@@ -54,7 +54,7 @@ extension Subcommand {
             partition that this worker owns, with LEASE_PARTITION (from 0) and LEASE_PARTITION_COUNT. When a partition
             moves, its command gets TERM, and KILL after the grace period. A command that ends is started again, after
             at most 5s, or 30s if it fails. After three failures in a row, its partition is offered to other workers.
-            On TERM, INT, HUP or QUIT the worker stops all commands as for a move, with TERM for all their processes,
+            On TERM, INT or QUIT the worker stops all commands as for a move, with TERM for all their processes,
             leaves the group, and exits with 0.
 
               leasehold run orders --partitions 32 --record -- ./consume.sh

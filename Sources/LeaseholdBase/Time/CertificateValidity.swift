@@ -17,10 +17,15 @@ package struct CertificateValidity: Hashable, Sendable {
         return limits.count { until - now < .seconds(min($0.days * 86_400, lifetimeSeconds / $0.divisor)) }
     }
 
-    /// The warning for a client that uses this proof, if one is due.
+    /// Whether a warning is due.
+    package func isNearEnd(at time: WallTime) -> Bool { until != .never && warningsDue(at: time) > 0 }
+
+    /// The warning for a client that presents this proof at a time, if one is due.
+    ///
+    /// An older connection is no evidence: its client may have a new proof by now.
     /// - Parameter proof: `certificate` or `credential`.
     package func warning(about proof: String, of identity: Identity, at now: WallTime) -> String? {
-        guard until != .never, warningsDue(at: now) > 0 else { return nil }
+        guard isNearEnd(at: now) else { return nil }
         return "the \(proof) of \(identity) expires at \(calendarTime(until)) UTC"
     }
 

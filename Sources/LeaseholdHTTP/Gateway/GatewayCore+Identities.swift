@@ -39,8 +39,8 @@ extension GatewayCore {
         return (.certificate(identity), .verifiedByMember(identity))
     }
 
-    /// Reports the certificate of a connection if it will soon end, and prepares the warning for its responses.
-    mutating func checkCertificate(of id: ConnectionID, at time: WallTime) {
+    /// Reports the certificate of a connection if it was presented near its end, and prepares the warning for its responses.
+    mutating func checkCertificate(of id: ConnectionID, presentedAt time: WallTime) {
         guard case .success(let identity)? = connections[id.slot].certificate,
             let warning = connections[id.slot].validity?.warning(about: "certificate", of: identity, at: time)
         else { return }

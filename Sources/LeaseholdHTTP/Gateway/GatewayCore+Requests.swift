@@ -23,7 +23,7 @@ extension GatewayCore {
         if settings.policy.isEncrypted {
             connections[id.slot].certificate = Result { () throws(HTTPError) in try driver.identity(of: id) }
             (connections[id.slot].validity, connections[id.slot].openedAt) = (driver.validity(of: id), now)
-            checkCertificate(of: id, at: driver.wallTime)
+            checkCertificate(of: id, presentedAt: driver.wallTime)
         }
         setCaller(nil, of: id)
         guard connectionCount > settings.maxConnections, !makeRoom(for: id, now) else { return }

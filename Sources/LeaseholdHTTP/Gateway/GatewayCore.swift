@@ -182,11 +182,11 @@ package struct GatewayCore {
         let wallTime = driver.wallTime
         for slot in connections.indices {
             guard let id = connections[slot].id else { continue }
-            if connections[slot].warning == nil || (checkCount + slot) % Self.checksPerHeartbeat == 0 {
-                checkCertificate(of: id, at: wallTime)
-            }
-            if connections[slot].warning != nil, now - connections[slot].openedAt >= ClientTrouble.connectionLifetime {
-                retire(id, now)
+            if connections[slot].validity?.isNearEnd(at: wallTime) == true {
+                let age = now - connections[slot].openedAt
+                let isReportDue = (checkCount + slot) % Self.checksPerHeartbeat == 0
+                if isReportDue { checkCertificate(of: id, presentedAt: wallTime - age) }
+                if age >= ClientTrouble.connectionLifetime { retire(id, now) }
                 guard isCurrent(id) else { continue }
             }
             let unreadBytes = driver.queuedBytes(for: id)

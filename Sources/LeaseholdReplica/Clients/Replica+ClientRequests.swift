@@ -55,7 +55,7 @@ extension Replica {
         serverHello.connectedMembers =
             raft.membership.members.filter { peers.connection(to: $0.id) != nil }.map(\.clientAddress)
         output.send(to: connection) { serverHello.encodeFrame(into: &$0) }
-        warnIfProofEnds(session)
+        warnIfProofEnds(session, presentedAt: sessions.credentialClock.now)
     }
 
     /// Closes the connections of clients that connected before this node knew its cluster ID. They connect again and

@@ -25,30 +25,34 @@ extension Replica {
         let first = health.clients.nextSlot < count ? health.clients.nextSlot : 0
         health.clients.nextSlot = min(count, first + max(1_000, count / 14))
         for slot in first..<health.clients.nextSlot {
-            guard let session = sessions.client(atAnySlot: slot), warnIfProofEnds(session) else { continue }
-            // A channel ends with its credential's last request.
-            if !session.connection.isChannel, now - session.openedAt >= ClientTrouble.connectionLifetime {
-                closeConnection(session.connection)
-            }
+            guard let session = sessions.client(atAnySlot: slot),
+                validityOfProof(session)?.isNearEnd(at: sessions.credentialClock.now) == true
+            else { continue }
+            // A channel ends with its credential's last request, so that credential is still in use.
+            let age = session.connection.isChannel ? .zero : now - session.openedAt
+            warnIfProofEnds(session, presentedAt: sessions.credentialClock.now - age)
+            if age >= ClientTrouble.connectionLifetime { closeConnection(session.connection) }
         }
     }
 
-    /// Returns whether the proof of a client will soon end. The client gets one warning on each connection.
-    @discardableResult
-    mutating func warnIfProofEnds(_ session: Session) -> Bool {
+    /// The validity of a client's credential, or else of its certificate. Nil for a node.
+    private func validityOfProof(_ session: Session) -> CertificateValidity? {
+        guard !session.identity.kind.isNode else { return nil }
         let credential = session.credential.rawValue > 0 ? machine.credentials[session.credential] : nil
-        let validity =
-            credential.map { CertificateValidity(from: $0.createdAt, until: $0.expiresAt) } ?? session.validity
-        let proof = credential == nil ? "certificate" : "credential"
-        guard let warning = validity?.warning(about: proof, of: session.identity, at: sessions.credentialClock.now),
-            !session.identity.kind.isNode
-        else { return false }
+        return credential.map { CertificateValidity(from: $0.createdAt, until: $0.expiresAt) } ?? session.validity
+    }
+
+    /// Reports a proof that was near its end when it was presented. The client gets one warning on each connection.
+    mutating func warnIfProofEnds(_ session: Session, presentedAt time: WallTime) {
+        let proof = session.credential.rawValue > 0 ? "credential" : "certificate"
+        guard let warning = validityOfProof(session)?.warning(about: proof, of: session.identity, at: time) else {
+            return
+        }
         let trouble = ClientTrouble.expires(session.identity, warning)
         record(trouble)
         if !session.isWarned {
             sessions.update(session.connection) { $0.isWarned = true }
             output.send(to: session.connection) { ServerPush.encodeFrame(warning: trouble.warning, into: &$0) }
         }
-        return true
     }
 }

@@ -39,6 +39,14 @@ final class DiagnosisTests: XCTestCase {
         }
     }
 
+    func testOutageOfTheNewestLeaderIsAProblemOfTheCluster() {
+        var scene = Scene()
+        scene.conditions[0].problems = [Problem(.notGranting, "full", next: "free some space")]
+        XCTAssertEqual(scene.found, ["all not_granting"])
+        scene.conditions[1].verdict = scene.conditions[0].verdict.map { VoterHealth(term: Term(2), nodes: $0.nodes) }
+        XCTAssertEqual(scene.found, [])
+    }
+
     func testMissingNodeIsOneProblemWithTheMostSpecificError() {
         var scene = Scene()
         scene.conditions.removeLast()

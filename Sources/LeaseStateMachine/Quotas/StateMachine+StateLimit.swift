@@ -72,6 +72,12 @@ extension StateMachine {
         return warnings.isEmpty ? nil : warnings.joined(separator: ", ") + ", and new leases are refused at 100 %"
     }
 
+    /// Whether the state has no room for a new client's claim with the longest name and label.
+    package var isFull: Bool {
+        let claim = StateWeight.claim(textBytes: Limits.nameBytes + Limits.holderBytes + Limits.identityBytes)
+        return stateBytes + claim + StateWeight.request(answerBytes: 0) + StateWeight.instance > stateLimit
+    }
+
     var stateLimit: Int { Int(clamping: settings.stateBytes) }
 
     /// Whether the state of an identity may grow by a weight. What does not grow is always accepted.

@@ -10,7 +10,7 @@ extension Subcommand {
     static let status = Subcommand(
         name: "status",
         flags: [
-            .boolean("check", "exit with 69 for any problem, and not only without a quorum"),
+            .boolean("check", "exit with 69 for any problem, and not only for an outage"),
             .boolean("wide", "show all columns, and do not wrap lines"), .nodeConfig,
         ] + Flag.client,
         summary: "Show the nodes, and the cause of each problem.",
@@ -21,8 +21,9 @@ extension Subcommand {
             demonstrably runs at another rate than those of a majority. Level is the command level in force. If a node
             supports a higher level, that follows after a slash. Timing is the heartbeat interval and the election timeout.
 
-            The command fails with no_quorum if the cluster has no leader. With --check, it fails with unhealthy for any other
-            problem. To probe a single node, for example in a container, use leasehold node health.
+            The command fails with no_quorum if the cluster has no leader, and with unhealthy if it cannot grant leases for
+            another reason than the quarantine after a restore. With --check, it fails with unhealthy for any other problem too.
+            To probe a single node, for example in a container, use leasehold node health.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold status --endpoints 127.0.0.1:7401"
@@ -33,6 +34,7 @@ extension Subcommand {
         guard status.hasQuorum else {
             throw CommandError(.noQuorum, "the cluster has no quorum, so it grants and renews no leases")
         }
+        if let outage = status.diagnosis.outage { throw CommandError(.unhealthy, outage.cause) }
         return 0
     }
 }

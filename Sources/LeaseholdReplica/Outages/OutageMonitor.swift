@@ -11,6 +11,26 @@ struct OutageMonitor: Sendable {
     var futureClaimLog = Throttle(interval: .seconds(60))
     /// Limits the log lines about a conflict with the leader's log.
     var divergenceLog = Throttle(interval: .seconds(60))
+    /// The commit index, and since when later entries have waited. Nil while all entries are committed.
+    private var commitWait: (index: LogIndex, since: MonotonicTime)?
+
+    /// How long a cluster with a leader may commit nothing before that is an outage. Requests time out by then.
+    static var maxCommitWait: Nanoseconds { .seconds(10) }
+
+    /// Records the progress of the log. Followers do so too, because stalled leaders transfer to each other.
+    mutating func recordLog(committed: LogIndex, last: LogIndex, now: MonotonicTime) {
+        if committed == last {
+            commitWait = nil
+        } else if commitWait?.index != committed {
+            commitWait = (committed, now)
+        }
+    }
+
+    /// Whether entries have waited too long behind this commit index.
+    func isCommitStalled(at committed: LogIndex, now: MonotonicTime) -> Bool {
+        guard let commitWait else { return false }
+        return commitWait.index == committed && now - commitWait.since >= Self.maxCommitWait
+    }
 
     /// Records which links are down, and forgets the nodes without a link.
     mutating func update(_ links: [(node: NodeID, isDown: Bool)], now: MonotonicTime) {

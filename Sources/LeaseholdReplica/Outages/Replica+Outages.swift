@@ -15,6 +15,7 @@ extension Replica {
             leaderNotices.restart()
         }
         health.outages.update(peers.links.map { ($0.id, $0.openConnection == nil) }, now: now.monotonic)
+        health.outages.recordLog(committed: raft.commitIndex, last: raft.log.lastIndex, now: now.monotonic)
         checkProofs(now: now.monotonic)
         let problems = SelfCheck.diagnosis(by: self, now: now).problems
         for line in health.problemLog.update(problems, at: configuration.id, now: now.monotonic) {

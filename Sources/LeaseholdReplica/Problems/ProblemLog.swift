@@ -38,7 +38,7 @@ package struct ProblemLog: Sendable {
                 !problem.code.isBetweenNodes || now - since >= Self.delay
             else { continue }
             (entries[index].isLogged, entries[index].nextLine) = (true, now + Self.interval)
-            let isError = problem.code == .noQuorum || problem.code == .restoreConflict
+            let isError = [.noQuorum, .notGranting, .restoreConflict].contains(problem.code)
             lines.append(LogLine(isError ? .error : .warning, problem.code.rawValue, problem.sentence))
         }
         for (index, entry) in entries.enumerated() {
@@ -59,7 +59,7 @@ extension ProblemCode {
     /// Whether the problem is derived from the reports of several nodes.
     fileprivate var isBetweenNodes: Bool {
         switch self {
-        case .noQuorum, .nodeUnreachable, .nodeCutOff, .linkDown, .nodeBehind: true
+        case .noQuorum, .notGranting, .nodeUnreachable, .nodeCutOff, .linkDown, .nodeBehind: true
         default: false
         }
     }

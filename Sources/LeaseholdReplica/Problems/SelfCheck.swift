@@ -53,9 +53,32 @@ package enum SelfCheck {
         return condition
     }
 
+    /// Why this leader cannot grant new leases. A planned quarantine is a problem of its own.
+    private static func outage(of replica: Replica, now: MonotonicTime) -> Problem? {
+        guard replica.isLeader else { return nil }
+        func problem(_ cause: String, next: String) -> Problem { Problem(.notGranting, cause, next: next) }
+        let isStalled = replica.health.outages.isCommitStalled(at: replica.raft.commitIndex, now: now)
+        let effect = isStalled ? "no lease is granted or renewed" : "no new lease is granted"
+        if !replica.hasSpaceForLeases() {
+            return problem("\(effect), because no majority of the voters has disk space", next: "free some space")
+        }
+        if isStalled {
+            let cause = "\(effect), because no majority of the voters stores new entries"
+            return problem(cause, next: "repair the disks or links that the other problems name")
+        }
+        if replica.machine.isQuarantineHeld {
+            let cause = "\(effect), because a declared node belongs to another working cluster"
+            return problem(cause, next: "see the problem restore_conflict")
+        }
+        guard replica.machine.isFull else { return nil }
+        return problem(
+            "leases with new names are refused, because the state is full", next: "see the problem state_full")
+    }
+
     /// For another kind of problem, add a ``ProblemCode`` and a line here. Only the leader reports what all nodes share.
     private static func problems(of replica: Replica, now: MonotonicTime) -> [Problem] {
-        var problems = replica.driverProblems
+        // A report has room for a few problems only, so the outage comes first.
+        var problems = [outage(of: replica, now: now)].compactMap(\.self) + replica.driverProblems
         func has(_ code: ProblemCode) -> Bool { problems.contains { $0.code == code } }
         func add(_ code: ProblemCode, _ cause: String, next: String) {
             if !has(code) { problems.append(Problem(code, cause, next: next)) }
@@ -67,8 +90,8 @@ package enum SelfCheck {
                 .diskLow, "its journal has almost reached its limit on disk",
                 next: "look for snapshot_failed in its log")
         }
-        if replica.isDiskBehind, !has(.diskHung) {
-            add(.diskSlow, "its disk is far behind the others", next: SyncHistory.advice)
+        if replica.isDiskBehind, !has(.diskHung), !replica.journal.isOutOfSpace {
+            add(.diskSlow, "its disk does not store new entries in time", next: SyncHistory.advice)
         }
         // A follower that lags may not know that the change has finished.
         if replica.raft.membership.isJoint, replica.isLeader || replica.raft.leader == nil {

@@ -31,6 +31,16 @@ package struct Diagnosis: Sendable {
     /// Whether any up-to-date node confirms a leader with a majority.
     package var hasQuorum: Bool { conditions.contains { $0.isUpToDate && !isSilent($0.node) } }
 
+    /// Why the cluster cannot grant leases. Nil if it can, and in a planned quarantine.
+    package var outage: Problem? {
+        guard hasQuorum else {
+            let cause = "no node that answers has a leader"
+            return Problem(.noQuorum, cause, next: "start or connect a majority of the voters")
+        }
+        let newestTerm = conditions.compactMap { $0.verdict?.term }.max()
+        return conditions.first { $0.verdict?.term == newestTerm }?.problems.first { $0.code == .notGranting }
+    }
+
     /// The verdict of the newest leader, with what the nodes say about themselves. Nil if no leader has reported.
     package var health: VoterHealth? {
         guard var health = conditions.compactMap(\.verdict).max(by: { $0.term < $1.term }) else { return nil }
@@ -58,15 +68,11 @@ package struct Diagnosis: Sendable {
 
     /// The problem of the whole cluster, and then those of the members. Every voter that does not count has one.
     package var problems: [Problem] {
-        var problems: [Problem] = []
-        if !hasQuorum {
-            let cause = "no node that answers has a leader"
-            problems.append(Problem(.noQuorum, cause, next: "start or connect a majority of the voters"))
-        }
+        var problems = [outage].compactMap(\.self)
         // The errors of a node that is cut off say nothing about the others.
         let observers = conditions.filter { !isCutOff($0) }
         for member in members {
-            let own = conditions.first { $0.node == member.node }?.problems ?? []
+            let own = conditions.first { $0.node == member.node }?.problems.filter { $0.code != .notGranting } ?? []
             problems += ([connectionProblem(of: member, observers)].compactMap(\.self) + own).map { $0.at(member.node) }
         }
         return hasQuorum ? problems + unexplainedProblems(beside: problems) : problems

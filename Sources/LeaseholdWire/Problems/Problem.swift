@@ -3,6 +3,7 @@ package import LeaseholdBase
 /// The stable name of a kind of problem. The page `operate/monitoring.md` has a row for each.
 package enum ProblemCode: String, Sendable, CaseIterable {
     case noQuorum = "no_quorum"
+    case notGranting = "not_granting"
     case nodeUnreachable = "node_unreachable"
     case nodeCutOff = "node_cut_off"
     case linkDown = "link_down"

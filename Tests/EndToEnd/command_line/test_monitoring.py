@@ -125,7 +125,7 @@ def test_prometheus_fills_every_panel_and_alerts_of_an_outage(stage):
         for target in panel["targets"]:
             expression = target["expr"].replace("$job", "leasehold").replace("$__rate_interval", "1m")
             wait_for(lambda: query(expression), 30, f"data for the panel {panel['title']}", 0.2)
-    outage = 'ALERTS{alertname=~"LeaseholdNoLeader|LeaseholdNodeDown", alertstate="firing"}'
+    outage = 'ALERTS{alertname=~"LeaseholdOutage|LeaseholdNodeDown", alertstate="firing"}'
     wait_for(lambda: query(outage) == [], 30, "the end of all alerts", 0.2)
     for node in cluster.running[:2]:
         node.kill()

@@ -21,13 +21,25 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'up{job="leasehold"}', values: 1x40}
-      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x19 0x20}
-    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdNoLeader, exp_alerts: []}]
+      - {series: 'up{job="leasehold-leaderless"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-leaderless"}', values: 1x19 0x20}
+      - {series: 'up{job="leasehold-full"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-full"}', values: 1x40}
+      - {series: 'leasehold_problems{job="leasehold-full", code="not_granting"}', values: 0x19 1x20}
+      - {series: 'up{job="leasehold-restored"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-restored"}', values: 1x40}
+      - {series: 'leasehold_problems{job="leasehold-restored", code="quarantine"}', values: 0x19 1x20}
+      - {series: 'up{job="leasehold-without-pods"}', values: 1x19 stale}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-without-pods"}', values: 1x19 stale}
+      # A follower that is cut off is no outage.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x40}
+      - {series: 'leasehold_problems{job="leasehold", instance="2", code="no_quorum"}', values: 1x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdOutage, exp_alerts: []}]
     promql_expr_test:
-      - expr: count(ALERTS{alertname="LeaseholdNoLeader", alertstate="firing"})
-        eval_time: 35m
-        exp_samples: [{labels: "{}", value: 1}]
+      - expr: count(ALERTS{alertname="LeaseholdOutage", alertstate="firing", severity="critical"})
+        eval_time: 22m
+        exp_samples: [{labels: "{}", value: 4}]
   - interval: 1m
     input_series:
       - {series: 'up{job="leasehold"}', values: 1x40}
@@ -48,7 +60,8 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'leasehold_raft_leader_changes_total{job="leasehold"}', values: 1x19 2+1x20}
+      - {series: 'leasehold_raft_leader_changes_total{job="leasehold"}', values: 1x9 2+1x4 6x4 7+1x20}
+      - {series: 'leasehold_voters{job="leasehold"}', values: 5x40}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdFrequentLeaderChanges, exp_alerts: []}]
     promql_expr_test:
       - expr: count(ALERTS{alertname="LeaseholdFrequentLeaderChanges", alertstate="firing"})

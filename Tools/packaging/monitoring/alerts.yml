@@ -2,23 +2,28 @@
 groups:
   - name: leasehold
     rules:
-      - alert: LeaseholdNoLeader
-        expr: max by (job) (up{job=~"leasehold.*"}) unless max by (job) (leasehold_raft_is_leader) == 1
+      # Only a leader that grants prevents this alert. A job stays known for an hour after its last target has vanished.
+      - alert: LeaseholdOutage
+        expr: >-
+          max by (job) (max_over_time(up{job=~"leasehold.*"}[1h])) unless max by (job) (leasehold_raft_is_leader == 1
+          unless ignoring (code) leasehold_problems{code=~"no_quorum|not_granting|quarantine"} > 0)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No node leads, so no lease is granted or renewed."
-          description: "Run leasehold status, and start or reconnect a majority of the nodes."
+          summary: "The cluster grants no new leases, or Prometheus cannot scrape its leader."
+          description: "leasehold status names the cause, such as a lost majority, full or hung disks, expired certificates or a quarantine."
       - alert: LeaseholdNodeDown
         expr: up{job=~"leasehold.*"} unless leasehold_raft_term
-        for: 1m
+        for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is down or stuck."
-          description: "Read its log and start it. The next failure can stop the cluster."
-      # The other codes have alerts of their own.
+          summary: "{{ $labels.instance }} is down or stuck, or Prometheus cannot scrape it."
+          description: "Read its log and start it. leasehold status shows how many more failures the cluster tolerates."
+      # The other codes have alerts of their own. Nodes that reboot in turn would look like one lasting node_unreachable.
       - alert: LeaseholdProblem
-        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|client_expires|backup_failed|state_full|overloaded"}) > 0
+        expr: >-
+          max by (job, code) (leasehold_problems{code!~"no_quorum|not_granting|quarantine|node_unreachable",
+          code!~"automation_waiting|certificate_.*|client_expires|backup_failed|state_full|overloaded"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -31,7 +36,7 @@ groups:
         annotations:
           summary: "A node or a gateway lacks processor time for its clients."
           description: "leasehold status names the node, and the work that it cannot keep up with. Give it more processor time, or use longer TTLs. Restart no node meanwhile."
-      # The next three use the view of the leader. Without one, LeaseholdNoLeader fires.
+      # The next three use the view of the leader. Without one, LeaseholdOutage fires.
       - alert: LeaseholdLowFailureTolerance
         expr: >-
           max by (job) (leasehold_failures_tolerated and leasehold_raft_is_leader == 1)
@@ -63,7 +68,8 @@ groups:
           summary: "{{ $labels.instance }} is more than two minutes behind."
           description: "leasehold status names the cause."
       - alert: LeaseholdFrequentLeaderChanges
-        expr: max by (job) (increase(leasehold_raft_leader_changes_total[15m])) > 5
+        # A rolling restart can change the leader once for each voter.
+        expr: max by (job) (increase(leasehold_raft_leader_changes_total[15m])) > 2 * max by (job) (leasehold_voters) + 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -74,7 +80,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Syncs at {{ $labels.instance }} take more than 100 ms."
+          summary: "More than 1 % of the syncs at {{ $labels.instance }} take more than 100 ms."
           description: "Give the node a faster disk, or a disk of its own."
       - alert: LeaseholdDiskAlmostFull
         expr: leasehold_disk_free_bytes < 1024 * 1024 * 1024
@@ -96,7 +102,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests are refused with {{ $labels.code }}."
-          description: "See leasehold_throttled_total for the identity. Compare the load with leasehold settings and leasehold quota list."
+          description: "leasehold status names full disks and a full state. Otherwise see leasehold quota list, leasehold settings list, and leasehold_throttled_total for the identity."
       - alert: LeaseholdStateNearlyFull
         expr: max by (job) (leasehold_state_bytes / leasehold_state_limit_bytes) > 0.8
         for: 5m
@@ -155,8 +161,8 @@ groups:
         expr: max by (job) (max_over_time(leasehold_problems{code="client_expires"}[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The certificate or credential of a client will soon end, and the client will then lose its leases."
-          description: "leasehold status and the log event client_expires name it. Renew the certificate, or create a credential."
+          summary: "In the last hour, a client has connected with a certificate or credential that will soon end."
+          description: "leasehold status and the log event client_expires name it. Renew the certificate, or create a credential, before the client loses its leases."
       - alert: LeaseholdCertificateRejected
         expr: leasehold_certificate_invalid == 1
         for: 5m

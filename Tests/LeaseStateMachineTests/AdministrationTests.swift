@@ -94,7 +94,7 @@ final class AdministrationTests: XCTestCase {
         var log = TestLog()
         for client in UInt64(1)...150 {
             log.acquireWithOptions(
-                "a", client, ttl: .seconds(200 - Int64(client)), capacity: 200, lockDelay: .seconds(500))
+                "a", client, capacity: 200, ttl: .seconds(200 - Int64(client)), lockDelay: .seconds(500))
         }
         log.pulse(after: .seconds(200))
         XCTAssertEqual(log.machine.lease(named: "a").lockDelays.map(\.claimID.rawValue), Array(1...100))

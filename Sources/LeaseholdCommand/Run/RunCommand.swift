@@ -55,7 +55,7 @@ extension Subcommand {
             moves, its command gets TERM, and KILL after the grace period. A command that ends is started again, after
             at most 5s, or 30s if it fails. After three failures in a row, its partition is offered to other workers.
             On TERM, INT or QUIT the worker stops all commands as for a move, with TERM for all their processes,
-            leaves the group, and exits with 0.
+            leaves the group, and exits with 0. It forwards USR1, USR2 and HUP to all commands. At a terminal, HUP stops it.
 
               leasehold run orders --partitions 32 --record -- ./consume.sh
 

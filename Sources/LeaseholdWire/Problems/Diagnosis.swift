@@ -37,6 +37,13 @@ package struct Diagnosis: Sendable {
             let cause = "no node that answers has a leader"
             return Problem(.noQuorum, cause, next: "start or connect a majority of the voters")
         }
+        // An idle leader has no entries that could wait, but each node notices that its own disk hangs.
+        let running = voters.filter { health?[$0].defect != .silent }
+        let hungCount = running.count { condition(of: $0)?.has(.diskHung) == true }
+        if hungCount > 0, running.count - hungCount <= voters.count / 2 {
+            let cause = "no lease is granted or renewed, because too many disks hang"
+            return Problem(.notGranting, cause, next: "repair the disks of a majority of the voters")
+        }
         let newestTerm = conditions.compactMap { $0.verdict?.term }.max()
         return conditions.first { $0.verdict?.term == newestTerm }?.problems.first { $0.code == .notGranting }
     }

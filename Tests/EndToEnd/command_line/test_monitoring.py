@@ -1,26 +1,18 @@
 """Metrics, alert rules and the dashboard, with a real Prometheus."""
 
 import json
-import pathlib
 import re
 import shutil
 import subprocess
-import urllib.parse
-import urllib.request
 
 import pytest
 
-from harness import processes
-from harness.access import new_credential
-from harness.command_line import CommandLine
 from harness.declared import DeclaredCluster
-from harness.deployment import block
 from harness.gateway import Caller, metrics_of
 from harness.paths import TOP
-from harness.ports import free_base
+from harness.prometheus import FILES, start_prometheus
 from harness.timing import wait_for
 
-FILES = TOP / "Tools/packaging/monitoring"
 PAGE = TOP / "Tools/manual/operate/metrics.md"
 
 
@@ -35,36 +27,6 @@ def start_cluster(stage, **options):
     cluster = DeclaredCluster(stage, machines=3, **options)
     cluster.start()
     return cluster
-
-
-def start_prometheus(cluster):
-    """Starts Prometheus with the configuration of the documentation. Returns a function that runs a query."""
-    folder = pathlib.Path(cluster.identity).parent
-    secret = new_credential(CommandLine(cluster.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity), "client/prometheus")[
-        1
-    ]
-    configuration = block("operate/metrics.md", "scrape_configs")
-    for node in cluster.running:
-        configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)
-    (folder / "prometheus.yml").write_text(configuration + "global: {scrape_interval: 1s, evaluation_interval: 1s}\n")
-    (folder / "prometheus.credential").write_text(secret)
-    (folder / "alerts.yml").write_text(re.sub(r"for: \w+", "for: 1s", (FILES / "alerts.yml").read_text()))
-    address = f"127.0.0.1:{free_base() + 1}"
-    with open(folder / "prometheus.log", "wb") as log:
-        processes.start(
-            ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={address}"],
-            cwd=folder,
-            stderr=log,
-        )
-
-    def query(expression):
-        try:
-            with urllib.request.urlopen(f"http://{address}/api/v1/query?query={urllib.parse.quote(expression)}", None, 5) as body:
-                return json.load(body)["data"]["result"]
-        except OSError:
-            return None
-
-    return query
 
 
 def cause_decisions(node):
@@ -116,8 +78,7 @@ def test_alerts_use_only_served_metrics(metrics):
 
 
 @pytest.mark.nightly
-def test_prometheus_fills_every_panel_and_alerts_of_an_outage(stage):
-    """Prometheus takes five seconds until its first scrape, so one instance serves both checks."""
+def test_prometheus_fills_every_panel(stage):
     cluster = start_cluster(stage)
     query = start_prometheus(cluster)
     cause_decisions(cluster.leader())
@@ -125,11 +86,6 @@ def test_prometheus_fills_every_panel_and_alerts_of_an_outage(stage):
         for target in panel["targets"]:
             expression = target["expr"].replace("$job", "leasehold").replace("$__rate_interval", "1m")
             wait_for(lambda: query(expression), 30, f"data for the panel {panel['title']}", 0.2)
-    outage = 'ALERTS{alertname=~"LeaseholdOutage|LeaseholdNodeDown", alertstate="firing"}'
-    wait_for(lambda: query(outage) == [], 30, "the end of all alerts", 0.2)
-    for node in cluster.running[:2]:
-        node.kill()
-    wait_for(lambda: len(query(outage) or []) == 3, 30, "alerts for the leader and for two nodes", 0.2)
 
 
 def test_each_decision_is_counted_once(stage):

@@ -370,7 +370,7 @@ def test_worker_stops_in_an_outage_without_waiting_for_its_timeout(stage, cluste
 
 def test_commands_get_user_signals_and_no_input(stage, line):
     script = """report() { echo "$1 $LEASE_PARTITION $LEASE_TOKEN 0 0" >> events; }
-        trap 'report signal' USR1
+        trap 'report signal' USR1 HUP
         [ /dev/stdin -ef /dev/null ] && report start
         while true; do sleep 0.1; done"""
     group = Group(stage, line, 2, "--ttl 10m", ["sh", "-c", script])
@@ -378,6 +378,8 @@ def test_commands_get_user_signals_and_no_input(stage, line):
     group.grow(1)
     group.workers["worker-1"].send_signal(signal.SIGUSR1)
     wait_for(lambda: len(group.events("signal")) == 2, 30, "the signal in both commands")
+    group.workers["worker-1"].send_signal(signal.SIGHUP)
+    wait_for(lambda: len(group.events("signal")) == 4, 30, "the reload in both commands")
     group.stop()
 
 

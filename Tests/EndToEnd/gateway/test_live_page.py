@@ -107,6 +107,17 @@ def test_lease_can_be_found_with_the_keyboard_and_revoked_with_a_reason(page, cl
     assert client.get("jobs/nightly")["holders"] == [], "holders after revoke"
 
 
+def test_lock_delay_is_shown_and_can_be_ended(page, node):
+    caller = Caller(node.http_address)
+    caller.post("acquire", name="blocked", ttl="1s", holder="dead", lock_delay="1h")
+    page.locator(".row:visible", has_text="lock-delay of dead").click()
+    page.get_by_text("End lock-delay…").click()
+    page.keyboard.type("its machine is off")
+    page.locator("#ending-confirm").click()
+    wait_for(lambda: "lock-delay" not in text(page, "#rows") + text(page, "#detail-body"), 20, "the end of the lock-delay")
+    caller.post("acquire", name="blocked")
+
+
 def test_details_show_the_capacities_of_holders_and_waiters(page, node):
     caller = Caller(node.http_address)
     for capacity in ("shared", 2):

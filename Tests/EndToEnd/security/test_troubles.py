@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from harness.access import refusal
+from harness.access import refusal, write_rules
 from harness.client import Connection
 from harness.gateway import API, Caller
 from harness.problems import await_metric, await_problem
@@ -111,6 +111,55 @@ def test_revoke_counts_first_and_ends_only_the_holders_of_a_prefix_or_an_identit
     assert admin.value(None, "revoke", "--identity", "client/app", "--now", "--force")["revoked"] == 1
     assert names() == ["other"]
     admin.failure(66, "not_found", "revoke", "--identity", "client/app", "--force")
+
+
+def test_lock_delay_is_visible_and_only_an_immediate_revocation_ends_it(stage):
+    audit = pathlib.Path(stage.directory, "audit")
+    cluster, node = start(stage, audit=str(audit))
+    admin, caller = cluster.admin, Caller(node.http_address, tls=cluster.client_identity("app"))
+    admin.value(None, "acquire", "foreign", "--ttl", "1s", "--lock-delay", "1h")
+    names = ["name", "claim", "prefix", "http", "identity"]
+    claims = {name: caller.post("acquire", name=name, ttl="1s", lock_delay="1h", holder="dead")["claim"] for name in names}
+    wait_for(lambda: admin.table("list").count("lock-delay of dead") == len(names), 20, "all lock-delays in the list")
+    assert [delay["claim"] for delay in admin.value(None, "get", "name")["lock_delays"]] == [claims["name"]]
+    selections = {"name": ["name"], "claim": ["claim", "--claim", claims["claim"]], "prefix": ["--prefix", "pre", "--force"]}
+    for name, selection in selections.items():
+        for words in (["revoke", *selection], ["get", name], ["acquire", name]):
+            status, _, error = admin.run(*words)
+            assert status != 0 and "--now" in error, words
+        admin.value(None, "revoke", *selection, "--now")
+        admin.value(None, "acquire", name)
+    Caller(node.http_address, tls=cluster.identity).post("revoke", name="http", now=True)
+    assert admin.value(None, "revoke", "--identity", "client/app", "--now", "--force")["revoked"] == 1
+    assert [lease["name"] for lease in admin.value(None, "list") if lease["lock_delays"]] == ["foreign"]
+    wait_for(lambda: audit.read_text().count("lock_delay_ended") == len(names), 10, "a line for each revocation")
+
+
+def test_command_without_an_effect_warns_and_succeeds(stage):
+    cluster, _ = start(stage, rule="client/app hold")
+
+    def warning(command):
+        status, _, error = cluster.admin.run(*command.split())
+        assert status == 0, error
+        return error
+
+    for command in (
+        "rule add client/other read",
+        "rule set " + write_rules(stage, "client/app hold\n"),
+        "rule block client/app",
+        "rule unblock client/app",
+        "quota set jobs/ 5",
+        "quota set jobs/ unlimited",
+        "settings set jobs 77",
+    ):
+        assert warning(command) == "", command
+        assert "nothing has changed" in warning(command), command
+    for command in ("node transfer-leader 1", "node promote 1", "record delete absent --if-version 0"):
+        assert "nothing has changed" in warning(command), command
+    assert "had no rights" in warning("rule block client/misspelled")
+    assert "is blocked" in warning("rule add client/misspelled hold")
+    for command in ("quota set jobs/* 5", "rule add client/app hold jobs/*"):
+        assert "not a pattern" in warning(command), command
 
 
 def test_deleted_audit_log_is_created_again_and_a_deleted_file_of_the_journal_is_not(stage):

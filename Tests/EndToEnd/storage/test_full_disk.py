@@ -1,17 +1,15 @@
 """Small and full volumes. New leases need free space on a majority of the nodes, not necessarily on the leader."""
 
-import errno
 import os
-import shutil
 
 import pytest
 
-from harness import processes
 from harness.client import Refused
 from harness.cluster import Cluster
-from harness.command_line import parsed
+from harness.command_line import CommandLine, parsed
 from harness.problems import await_problem
 from harness.timing import boot_time, milliseconds, say, wait_for
+from harness.volumes import fill, skip_without_right_to_mount, start_on_volume
 
 #: The longest possible value, so that few leases fill a segment of the log.
 VALUE = bytes(4096)
@@ -19,29 +17,7 @@ VALUE = bytes(4096)
 
 @pytest.fixture(autouse=True)
 def right_to_mount(stage):
-    command = ["unshare", "-m", "mount", "-t", "tmpfs", "tmpfs", stage.directory]
-    if not shutil.which("unshare") or processes.run(command, 20)[0] != 0:
-        pytest.skip("needs the right to mount volumes")
-
-
-def start(node, size, **other):
-    """Starts a node on its own volume, which disappears with the process."""
-    os.makedirs(node.data, exist_ok=True)
-    mount = f'mount -t tmpfs -o size={size} tmpfs {node.data} && exec "$@"'
-    node.start(before=["unshare", "-m", "sh", "-c", mount, "sh"], **other)
-
-
-def fill(node):
-    """Fills a node's volume completely. Returns the path of the file."""
-    path = f"/proc/{node.pid}/root{node.data}/filled"
-    with open(path, "wb", buffering=0) as file:
-        for size in (1 << 16, 1 << 12):
-            try:
-                while file.write(bytes(size)) == size:
-                    pass
-            except OSError as error:
-                assert error.errno == errno.ENOSPC, f"filling {path} failed with {error}"
-    return path
+    skip_without_right_to_mount(stage)
 
 
 def acquire(client, prefix, count):
@@ -65,7 +41,7 @@ def cluster(stage):
     # A leader counts the free space only of followers that it has heard within the election timeout.
     cluster = Cluster(stage, "full-disk", snapshot_log=1 << 20, election_timeout="2s")
     for node in cluster.nodes.values():
-        start(node, "16m")
+        start_on_volume(node, "16m")
     cluster.init()
     cluster.ready()
     cluster.agree()
@@ -90,6 +66,8 @@ def test_two_full_disks_stop_new_leases_but_not_renewals_until_there_is_space(cl
     assert refused == "disk_low", "error code of the refusal"
     assert client.renew([(kept[0], "kept")])[0]["state"] == "holding", "renewal while disks are full"
     assert await_problem(leader, "disk_low")["failures_tolerated"] == 0
+    status, _, error = CommandLine(cluster.binary, cluster.endpoints).run("status")
+    assert status == 69 and "disk space" in error, error
     os.remove(path)
     began = boot_time()
     wait_for(lambda: not refusal(client), 30, "the grant of a lease")
@@ -106,7 +84,7 @@ def test_full_disk_is_reported_before_the_journal_needs_more_space(cluster):
 
 def test_log_that_does_not_fit_is_refused_with_a_size_that_fits(stage):
     node = Cluster(stage, "small-volume", nodes=1).nodes[1]
-    start(node, "16m", output="json", snapshot_log=1 << 30)
+    start_on_volume(node, "16m", output="json", snapshot_log=1 << 30)
     assert node.exit_within(20) == 74, "exit status with a log that does not fit"
     message = parsed(node.said().splitlines()[-1], ["serve"])["message"]
     assert "Use --snapshot-log 4194304" in message, f"the message names no size that fits: {message!r}"
@@ -114,7 +92,7 @@ def test_log_that_does_not_fit_is_refused_with_a_size_that_fits(stage):
 
 def test_node_reduces_its_default_sizes_on_a_small_volume(stage):
     cluster = Cluster(stage, "small-volume", nodes=1)
-    start(cluster.nodes[1], "64m")
+    start_on_volume(cluster.nodes[1], "64m")
     cluster.init()
     cluster.ready()
     acquire(cluster.client(), "small", 10)

@@ -117,7 +117,9 @@ extension FrameSamples {
     mutating func addReadResponses() {
         let holder = LeaseView.Holder(
             claimID: claim, token: token, label: "h", value: [1], ttl: .seconds(5), remaining: .seconds(2), capacity: 6)
-        let lease = LeaseView(name: "é", capacity: 7, holders: [holder], waiterCount: 8)
+        let delay = LeaseView.LockDelay(
+            claimID: ClaimID(9), token: FencingToken(10), label: "d", remaining: .seconds(11))
+        let lease = LeaseView(name: "é", capacity: 7, holders: [holder], waiterCount: 8, lockDelays: [delay])
         read(.lease, [LeaseResponse(metadata: Self.metadata, lease: lease, completion: Self.completion)]) {
             $0.lease.encode(into: &$1)
             $0.completion?.encode(into: &$1)

@@ -1,4 +1,5 @@
 import LeaseModel
+import LeaseStateMachine
 import LeaseholdBase
 
 /// Checks renewals and ends of claims.

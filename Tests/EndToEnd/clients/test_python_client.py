@@ -98,7 +98,7 @@ EXITED = [79, -signal.SIGKILL]
 
 
 def lose_lease(cluster, name, function, *words, stderr=None, statuses=EXITED):
-    """Starts a holder, lets it lose its lease, and expects it to end before the next grant."""
+    """Starts a holder, lets it lose its lease, and expects it to end before the next grant. Returns its standard error."""
     address = cluster.nodes[1].http_address
     with pipe(stderr) if stderr else contextlib.nullcontext(subprocess.PIPE) as errors:
         process = start_program(function, f"http://{address}", name, *words, stderr=errors)
@@ -108,15 +108,17 @@ def lose_lease(cluster, name, function, *words, stderr=None, statuses=EXITED):
         elif stderr:
             Caller(address).post("revoke", name=name)
         expect_end_before_successor(cluster, name, process, statuses)
+        return process.stderr and process.stderr.read()
 
 
 @pytest.fixture(scope="module")
 def holders(cluster):
     """The futures of holders that each wait for a TTL, so they run at the same time."""
-    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+    with concurrent.futures.ThreadPoolExecutor(7) as pool:
         outliving = start_program("outlive", f"http://{cluster.nodes[1].http_address}")
         return {
             "native_call": pool.submit(lose_lease, cluster, "gil", "uninterruptible", "native"),
+            "native_call_and_full_stderr": pool.submit(lose_lease, cluster, "both", "uninterruptible", "native", stderr="full"),
             "stopped": pool.submit(lose_lease, cluster, "stopped", "uninterruptible", "sleep"),
             "full_stderr": pool.submit(lose_lease, cluster, "full", "uninterruptible", "print", stderr="full"),
             "closed_stderr": pool.submit(lose_lease, cluster, "closed", "uninterruptible", "sleep", stderr="closed"),
@@ -125,9 +127,13 @@ def holders(cluster):
         }
 
 
-@pytest.mark.parametrize("obstacle", ["native_call", "stopped", "full_stderr", "closed_stderr"])
+@pytest.mark.parametrize("obstacle", ["native_call", "native_call_and_full_stderr", "stopped", "full_stderr", "closed_stderr"])
 def test_exit_process_ends_a_holder_before_the_next_grant(holders, obstacle):
     holders[obstacle].result()
+
+
+def test_exit_process_says_why_during_a_native_call(holders):
+    assert "a call kept the GIL; this process ends now" in holders["native_call"].result()
 
 
 def test_holder_learns_of_its_loss_although_stderr_is_full(holders):

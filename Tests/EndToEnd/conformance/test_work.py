@@ -2,6 +2,8 @@
 
 import contextlib
 import itertools
+import os
+import pathlib
 import subprocess
 import time
 
@@ -255,6 +257,43 @@ def test_rule29_loss_policy_exits_before_the_call_returns_and_the_next_holder_st
     assert driver.process.poll() == 79, "the process runs beside the next holder"
     driver.kill()
     assert not call.done, "the call has returned before the exit"
+
+
+def hang_until_exit(lab, driver):
+    driver.hold(lab.name, progress_timeout_ms=100, steps=False, cleanup_ms=HANG_MS, on_loss="exit")
+    assert driver.process.wait(TIMEOUT) == 79
+
+
+@pytest.mark.short
+def test_rule29_exit_says_why_although_the_logger_blocks(lab):
+    hang_until_exit(lab, lab.start(DRIVER_LOG="blocked"))
+    said = pathlib.Path(lab.stage.directory, "driver-1.log").read_text()
+    assert lab.name in said and "lost" in said, f"standard error has no reason: {said!r}"
+
+
+@pytest.mark.parametrize("state", ["full", "closed"])
+@pytest.mark.short
+def test_rule29_exit_does_not_depend_on_standard_error(lab, state):
+    path = pathlib.Path(lab.stage.directory, "stderr")
+    os.mkfifo(path)
+    # The driver opens the pipe itself, so its descriptor blocks.
+    with open(os.open(path, os.O_RDWR | os.O_NONBLOCK), "wb", buffering=0) as pipe:
+        driver = lab.start(prefix=["sh", "-c", 'exec "$@" 2>"$0"', path])
+        if state == "closed":
+            pipe.close()
+        else:
+            while pipe.write(bytes(4096)):
+                pass
+        hang_until_exit(lab, driver)
+
+
+@pytest.mark.not_for("swift", reason="it does not warn of this loss yet")
+def test_rule29_leader_logs_a_loss_that_only_the_release_reveals(lab):
+    driver = lab.start()
+    call = driver.lead(lab.name, ttl=600)
+    call.started()
+    lose(lab, None, call, "release")
+    driver.wait_for_warning("revoked")
 
 
 def test_rule29_delayed_loss_policy_calls_its_function_only_for_work_that_has_not_returned(lab):

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -20,9 +22,14 @@ const (
 )
 
 // ExitProcess is an action for a [LossPolicy]. It ends the process with the status 79, and runs no deferred functions.
+// It first writes the loss to standard error, unless that would block.
 func ExitProcess(loss *Error) {
-	time.AfterFunc(logFlushTimeout, func() { os.Exit(lostExitStatus) }) // The write can block.
-	fmt.Fprintf(os.Stderr, "%v; exiting, as the loss policy requires\n", loss)
+	if !isStderrFull() {
+		// Another writer can still fill the pipe, or a disk can hang.
+		time.AfterFunc(logFlushTimeout, func() { os.Exit(lostExitStatus) })
+		signal.Ignore(syscall.SIGPIPE) // A pipe without a reader must not change the exit status.
+		fmt.Fprintf(os.Stderr, "%v; exiting, as the loss policy requires\n", loss)
+	}
 	os.Exit(lostExitStatus)
 }
 

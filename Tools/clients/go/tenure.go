@@ -191,11 +191,15 @@ func (l *tenure) endLocked(ending *Error, isLoss bool) {
 	if isLoss {
 		close(l.lost)
 		l.supervisor.handleLoss(ending)
-		l.client.log.warn("lost a lease", "name", l.claim.Name, "token", l.token, "reason", ending.Reason, "error", ending)
+		l.logLoss(ending)
 	}
 	l.cancelHeld(ending)
 	l.client.renewer.remove(l.renewal)
 	l.client.renewer.leaseCount.Add(-1)
+}
+
+func (l *tenure) logLoss(loss *Error) {
+	l.client.log.warn("lost a lease", "name", l.claim.Name, "token", l.token, "reason", loss.Reason, "error", loss)
 }
 
 // startRenewing keeps the lease alive until it ends.

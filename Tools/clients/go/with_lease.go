@@ -215,6 +215,7 @@ func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool
 			hasExpired := release.reason == "expired" || release.reason == "claim_unknown"
 			if !hasExpired || release.endedAt < lease.extend(0) {
 				loss = lostError(lease.Name(), release.reason)
+				lease.logLoss(loss)
 			}
 		}
 	}

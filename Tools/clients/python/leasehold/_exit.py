@@ -24,6 +24,10 @@ HAS_KERNEL_TIMERS = sys.platform == "linux"
 _MESSAGE_SECONDS = 0.02
 #: A pipe that is ready takes this many bytes without blocking (POSIX's smallest PIPE_BUF).
 _MESSAGE_BYTES = 512
+#: A format of the C library, so it must contain no percent sign.
+_TIMER_MESSAGE = (
+    b"leasehold: a lease was lost while the process was paused, or a call kept the GIL; this process ends now"
+)
 # From <signal.h> and <time.h> of Linux.
 _SIGEV_SIGNAL, _SIGEV_THREAD, _TIMER_ABSTIME = 0, 2, 1
 
@@ -38,7 +42,7 @@ def exit_process(error: LeaseLostError) -> None:
         if HAS_KERNEL_TIMERS:
             # The write can still block, and it lets another thread take the GIL.
             start = _system.now()
-            ExitTimers().set(start + _MESSAGE_SECONDS, start + 5 * _MESSAGE_SECONDS)
+            ExitTimers().set(start + _MESSAGE_SECONDS, start + 5 * _MESSAGE_SECONDS, writes_message=False)
         # `sys.stderr` has a lock, which a thread that is blocked on a full pipe holds.
         if select.select([], [2], [], 0)[1]:
             os.write(2, f"leasehold: {error}; this process ends now\n".encode(errors="replace")[:_MESSAGE_BYTES])
@@ -47,10 +51,11 @@ def exit_process(error: LeaseLostError) -> None:
 
 
 class ExitTimers:
-    """Two POSIX timers on the clock of the leases. Neither needs the GIL, and a forked process inherits neither.
+    """Three POSIX timers on the clock of the leases. They need no GIL, and a forked process does not inherit them.
 
     The first lets the C library call `_exit(79)` on a thread of its own. That also works for the first process of a
     container, which ignores its own SIGKILL. The second sends SIGKILL, which also ends a stopped process.
+    The third writes the reason shortly before. It has its own thread too, so a blocked write does not delay the exit.
     """
 
     def __init__(self) -> None:
@@ -60,17 +65,20 @@ class ExitTimers:
             # PyDLL keeps the GIL during its calls. Before version 2.34, glibc has the timers in librt.
             libc = ctypes.PyDLL(None)
             self._library = libc if hasattr(libc, "timer_create") else ctypes.PyDLL("librt.so.1")
-            self._create(_SIGEV_THREAD, 0, ctypes.cast(libc._exit, ctypes.c_void_p))
-            self._create(_SIGEV_SIGNAL, signal.SIGKILL, None)
+            self._create(_SIGEV_THREAD, 0, libc._exit, EXIT_STATUS)
+            self._create(_SIGEV_SIGNAL, signal.SIGKILL, None, 0)
+            # The copy stays valid while the interpreter shuts down.
+            libc.strdup.restype = ctypes.c_void_p
+            self._create(_SIGEV_THREAD, 0, libc.warnx, libc.strdup(_TIMER_MESSAGE))
         except (OSError, AttributeError) as cause:
             for timer in self._timers:
                 self._library.timer_delete(timer)
             raise LeaseholdError(
                 "not_supported",
-                "exit_process needs two kernel timers and the module ctypes; check `ulimit -i` and the thread limit",
+                "exit_process needs three kernel timers and the module ctypes; check `ulimit -i` and the thread limit",
             ) from cause
 
-    def _create(self, notify: int, number: int, function: Any) -> None:
+    def _create(self, notify: int, number: int, function: Any, argument: int) -> None:
         class SignalEvent(ctypes.Structure):
             _fields_ = [
                 ("value", ctypes.c_void_p),
@@ -82,16 +90,18 @@ class ExitTimers:
             ]
 
         timer = ctypes.c_void_p()
-        event = SignalEvent(EXIT_STATUS, number, notify, function)
+        event = SignalEvent(argument, number, notify, ctypes.cast(function, ctypes.c_void_p))
         if self._library.timer_create(time.CLOCK_BOOTTIME, ctypes.byref(event), ctypes.byref(timer)) != 0:
             raise OSError("timer_create failed")
         self._timers.append(timer)
 
-    def set(self, exit_at: float, kill_at: float) -> None:
-        """Sets both timers. An infinite time stops one."""
+    def set(self, exit_at: float, kill_at: float, writes_message: bool = True) -> None:
+        """Sets the timers. Infinite times stop them."""
         if (exit_at, kill_at) == self._times:
             return
-        for timer, at in zip(self._timers, (exit_at, kill_at)):
+        # The exit is halfway between the loss policy and the kill, so the message never comes before the policy is due.
+        message_at = exit_at - (kill_at - exit_at) / 2 if writes_message and kill_at < math.inf else math.inf
+        for timer, at in zip(self._timers, (exit_at, kill_at, message_at)):
             # A struct itimerspec: no interval, and the time. Zero stops the timer.
             times = (ctypes.c_long * 4)(0, 0, *((0, 0) if at == math.inf else divmod(int(at * 1e9), 10**9)))
             if self._library.timer_settime(timer, _TIMER_ABSTIME, times, None) != 0:

@@ -4,6 +4,7 @@ import { Acquisition, type ClaimOptions } from "./acquire.js";
 import type { Cancel } from "./clock.js";
 import { HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
 import { HeldLease } from "./lease.js";
+import { writeOrDrop } from "./log.js";
 import { backoff, codeOf, endsStandby, isOutage } from "./policy.js";
 import { CLEANUP_WAIT_MS, type Session } from "./session.js";
 import { doNothing, isAbortOf, onAbort, pause, waitFor } from "./signals.js";
@@ -176,7 +177,12 @@ export class Scope {
     // An expiry during a slow release takes nothing from the work.
     const isExpiry = reason === "expired" || reason === "claim_unknown";
     const isLate = isExpiry && this.#session.clock.now() >= tenure.validUntil;
-    if (reason && !isLate && !transfer) this.#recordLoss(new LeaseLostError(tenure.claim.name, reason));
+    const revealsLoss = reason && !isLate && !transfer && !this.loss;
+    if (!revealsLoss) return false;
+    const loss = new LeaseLostError(tenure.claim.name, reason);
+    this.#recordLoss(loss);
+    // A job that has succeeded has its own warning.
+    if (use !== "succeeded") this.#session.warn("lost", loss.leaseName, "", loss);
     return false;
   }
 
@@ -216,7 +222,10 @@ export class Scope {
     const { clock } = this.#session;
     const { onLoss = "wait", onLossAfterMs = onLoss === "wait" ? DEFAULT_WARNING_DELAY_MS : 0 } = this.#options;
     const applyPolicy = () => {
-      if (onLoss === "exit") process.exit(EXIT_STATUS_LOST);
+      if (onLoss === "exit") {
+        writeOrDrop(`leasehold: ${loss.message}; exiting, as the loss policy requires\n`);
+        process.exit(EXIT_STATUS_LOST);
+      }
       if (typeof onLoss === "function") Promise.resolve(loss).then(onLoss).catch(doNothing);
     };
     const handleOverdueWork = () => {

@@ -56,7 +56,9 @@ test("by default, a standby at the port of another program warns on standard err
   await once(server, "listening");
   const client = new Client({ endpoints: `http://127.0.0.1:${server.address().port}`, requestTimeoutMs: 500 });
   t.after(() => client.close().then(() => server.close()));
-  const warning = new Promise((resolve) => t.mock.method(fs, "write", (_, line) => resolve(line)));
+  const warning = new Promise((resolve) => {
+    for (const name of ["write", "writeSync"]) t.mock.method(fs, name, (_, line) => resolve(line));
+  });
   void client.lead("a", assert.fail);
   // On a busy machine, the request can time out before the answer. Both warnings name the endpoint.
   assert.match(await warning, new RegExp(`^leasehold: waiting for a: .*127.0.0.1:${server.address().port}`));
@@ -77,6 +79,9 @@ test("timers and requests run outside the trace in which the client was created"
 test("a log that nobody reads does not prevent an exit", async () => {
   const program = `
     const { logWarning } = require(${JSON.stringify(createRequire(import.meta.url).resolve("../dist/log.js"))});
+    logWarning({ message: "x".repeat(10_000_000) });
+    // A child process makes the pipe blocking again.
+    require("node:child_process").spawnSync(process.execPath, ["--version"], { stdio: "inherit" });
     logWarning({ message: "x".repeat(10_000_000) });
     setTimeout(() => process.exit(79), 200);`;
   const child = spawn(process.execPath, ["-e", program], { timeout: 20_000, killSignal: "SIGKILL" });

@@ -112,6 +112,8 @@ class Hold(Activity):
         super().handle_exit(now)
 
     def handle_revealed_loss(self, error: LeaseLostError, now: float) -> None:
+        if self.loss is None:
+            self.core.effects.append(Notice(str(error)))
         self._handle_loss(None, error, now)
 
     def transfer(self, claim: Claim, tenure: Tenure, successor: str, ticket: Any, now: float) -> None:

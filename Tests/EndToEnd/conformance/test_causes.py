@@ -6,6 +6,9 @@ import itertools
 import json
 import os
 import pathlib
+import signal
+import socket
+import ssl
 import subprocess
 import time
 import typing
@@ -255,6 +258,40 @@ def test_rule24_certificate_for_another_host_is_not_a_wrong_ca(lab, secure):
         driver = lab.start([], LEASEHOLD_ENDPOINTS=one_port(alias), LEASEHOLD_TLS=secure.trust)
         error = driver.hold(NAME).ended(TIMEOUT)["error"]
     assert error["code"] == "untrusted_node" and "cert renew --host" in error["message"], error
+
+
+@contextlib.contextmanager
+def first_connection(lab, **options):
+    """Starts an acquire at a port where no node answers. Yields the call and its first connection."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(TIMEOUT)
+        call = lab.start([f"127.0.0.1:{server.getsockname()[1]}"], **options).hold(NAME)
+        with server.accept()[0] as connection:
+            yield call, connection
+
+
+@pytest.mark.short
+@pytest.mark.not_for("swift", reason="it has one advice for all untrusted nodes")
+def test_rule24_expired_certificate_of_a_node_is_not_a_wrong_ca(lab, secure):
+    folder = add(lab.stage, secure.certificates, "client", lab.name)
+    sign(secure.certificates, folder, "leasehold:node/1,IP:127.0.0.1", "20200101000000Z", "20200102000000Z", "serverAuth")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
+    with first_connection(lab, LEASEHOLD_TLS=secure.trust) as (call, connection):
+        with contextlib.suppress(OSError):
+            context.wrap_socket(connection, server_side=True).close()
+        message = call.error("untrusted_node")["message"]
+    assert "cert renew" in message and "clock" in message and "ca.crt" not in message, message
+
+
+@pytest.mark.not_for("swift", reason="it names a pause only as the reason of a loss")
+def test_rule24_pause_of_the_client_is_not_a_firewall(lab):
+    with first_connection(lab, timeout=4) as (call, _):
+        call.driver.signal(signal.SIGSTOP)
+        time.sleep(4.5)
+        call.driver.signal(signal.SIGCONT)
+        message = call.error("unreachable")["message"]
+    assert "this process was paused" in message and "firewall" not in message, message
 
 
 def test_troubleshooting_has_the_words_of_every_cause():

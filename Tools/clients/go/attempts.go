@@ -13,6 +13,14 @@ import (
 // maxAttemptsInFlight limits the attempts of one request that are open together.
 const maxAttemptsInFlight = 3
 
+// A process that notices a deadline as late as pauseThreshold was paused (rule 24).
+const pauseThreshold = 100 * time.Millisecond
+
+func wasPausedAtDeadline(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return hasDeadline && time.Since(deadline) >= pauseThreshold
+}
+
 // The states of an attempt. It leaves the first one only once.
 const (
 	attemptUnsent int32 = iota
@@ -184,6 +192,9 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				timer.Reset(r.allowedSilence(silent, c.now()))
 			}
 		case <-timer.C:
+			if wasPausedAtDeadline(ctx) {
+				continue // The node may have answered, and ctx is about to end.
+			}
 			if slices.Contains(inFlight, latest) {
 				// If this connection is dead, the idle ones may be dead too.
 				isSuspect[latest.endpoint] = true
@@ -266,6 +277,9 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	if failure := failures.summary(); failure != nil {
 		return failure
 	}
+	if wasPausedAtDeadline(ctx) {
+		return c.endpoints[first].pauseError()
+	}
 	return c.endpoints[first].silenceError()
 }
 
@@ -315,7 +329,7 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 		return nil, conclusive, true
 	case failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown:
 		// The message of the node advises callers that retry by hand.
-		failure = unreachableError(rankNoLeader, "%s has no answer from a leader", endpoint.url)
+		failure = unreachableError(rankNoLeader, "%s has no answer from a leader; run leasehold status", endpoint.url)
 	case failure.Code == ErrTLSRequired && c.config.CredentialFile == "":
 		// The node does not know the settings of the library. Its advice to revoke an exposed credential must stay.
 		failure = endpoint.tlsRequiredError("%s accepts only TLS")

@@ -78,7 +78,7 @@ func TestFirstMistakesNameTheirCause(t *testing.T) {
 		{nil, replying(fakeReply{status: 200, body: `{"has_leader": false, "outage": "no majority"}`}), errNoQuorum, []string{"majority"}},
 		{nil, func(f *fakeCluster) { f.isDown.Store(true) }, ErrUnreachable, []string{"connection refused", "leasehold dev"}},
 		{[]string{"a"}, func(f *fakeCluster) { f.isDown.Store(true) }, ErrUnreachable, []string{"connection refused", "a:7601", "!leasehold dev"}},
-		{[]string{"a"}, func(f *fakeCluster) { f.dialsHang.Store(true) }, ErrUnreachable, []string{"no answer", "firewall", "a:7601", "!refused"}},
+		{[]string{"a"}, func(f *fakeCluster) { f.dialsHang.Store(true) }, ErrUnreachable, []string{"no answer", "leasehold status", "firewall", "a:7601", "!refused"}},
 		{[]string{"a"}, needsTLS, ErrTLSRequired, []string{"LEASEHOLD_TLS", "!https://"}},
 		{[]string{"http://a"}, needsTLS, ErrTLSRequired, []string{"LEASEHOLD_TLS", "https://"}},
 		{nil, func(f *fakeCluster) { f.header = "Leasehold-API: 2\r\n" }, errNotSupported, []string{"version 2", "upgrade"}},

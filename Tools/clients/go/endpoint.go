@@ -200,6 +200,7 @@ func (e *endpoint) describe(err error) *Error {
 	var (
 		own          *Error
 		verification *tls.CertificateVerificationError
+		invalid      x509.CertificateInvalidError
 		operation    *net.OpError
 		network      net.Error
 		alert        string
@@ -214,6 +215,9 @@ func (e *endpoint) describe(err error) *Error {
 	case errors.As(err, new(x509.HostnameError)):
 		return newError(ErrUntrustedNode, "the certificate of %s is for another host; "+
 			"use a name that it contains, or add this one with leasehold cert renew --host", e.url)
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		return newError(ErrUntrustedNode, "the certificate of %s has expired or is not yet valid; "+
+			"check the clock of this machine, or run leasehold cert renew for the node", e.url)
 	case errors.As(err, &verification):
 		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; "+
 			"check the address, and that ca.crt in LEASEHOLD_TLS belongs to this cluster", e.url, verification.Err)
@@ -259,7 +263,11 @@ func (e *endpoint) httpPortError() *Error {
 }
 
 func (e *endpoint) silenceError() *Error {
-	return unreachableError(rankSilence, "no answer from %s in time; check that the node runs, and that no firewall drops the packets", e.url)
+	return unreachableError(rankSilence, "no answer from %s in time; run leasehold status, and check that no firewall drops the packets", e.url)
+}
+
+func (e *endpoint) pauseError() *Error {
+	return unreachableError(rankSilence, "no answer from %s was read in time: this process was paused; allow a longer wait or timeout", e.url)
 }
 
 func (e *endpoint) damageError() *Error {

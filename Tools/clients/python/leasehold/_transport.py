@@ -23,6 +23,8 @@ from ._core.requests import LANE_WIDTH
 _MAX_IDLE_CONNECTIONS = 2 * LANE_WIDTH
 #: OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH.
 _NAME_MISMATCH_CODES = (62, 64)
+#: OpenSSL's codes for a certificate that is not yet valid, or has expired.
+_VALIDITY_CODES = (9, 10)
 #: After how many seconds an idle connection is closed, before a node, a proxy or a firewall drops it.
 _IDLE_TIMEOUT = 30.0
 #: The most reads from one connection before the others and the timers have their turn.
@@ -406,6 +408,10 @@ def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> Lease
         if failure.verify_code in _NAME_MISMATCH_CODES:
             advice = "use a name that it contains, or add this one with `leasehold cert renew --host`"
             return LeaseholdError("untrusted_node", f"the certificate of {endpoint} is for another host; {advice}")
+        if failure.verify_code in _VALIDITY_CODES:
+            message = f"the certificate of {endpoint} has expired or is not yet valid"
+            advice = "check the clock of this machine, or run leasehold cert renew for the node"
+            return LeaseholdError("untrusted_node", f"{message}; {advice}")
         message = f"the certificate of {endpoint} is not trusted: {failure.verify_message}"
         return LeaseholdError("untrusted_node", f"{message}; check ca.crt in the folder of LEASEHOLD_TLS or `tls`")
     if isinstance(failure, ssl.SSLError):

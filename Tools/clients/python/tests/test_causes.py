@@ -27,7 +27,7 @@ class ChoiceTests(WorldTest):
         world = self.world
         return [
             (unconnected("unreachable", "closed"), "unreachable", "closed"),
-            (world.silent, "unreachable", "firewall"),
+            (world.silent, "unreachable", "leasehold status, and check that no firewall"),
             (unconnected("unreachable", "resolve", cause="unresolved"), "unreachable", "resolve"),
             (world.refusing, "unreachable", "refused"),
             (world.proxy(502, b""), "unreachable", "proxy"),

@@ -187,6 +187,10 @@ export class HTTPEndpoint implements Endpoint {
       const advice = "use a name that it contains, or add this one with leasehold cert renew --host";
       return refusal("untrusted_node", `has a certificate for another host; ${advice}`);
     }
+    if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID") {
+      const advice = "check the clock of this machine, or run leasehold cert renew for the node";
+      return refusal("untrusted_node", `has a certificate that has expired or is not yet valid; ${advice}`);
+    }
     if (socket instanceof tls.TLSSocket && socket.authorizationError) {
       return refusal("untrusted_node", `is not trusted: ${text}; check the endpoints, and ca.crt in LEASEHOLD_TLS`);
     }

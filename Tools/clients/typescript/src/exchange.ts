@@ -3,7 +3,7 @@ import type { ClusterView } from "./cluster.js";
 import { EARLY_ANSWER_DELAY_MS, type EarlyAttempts } from "./early-attempts.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
-import { type Failure, Failures, kindOf, silenceError, UnreachableError } from "./failures.js";
+import { type Failure, Failures, kindOf, pauseError, silenceError, UnreachableError } from "./failures.js";
 import { backoff, classify, messageOf, silenceBackoff } from "./policy.js";
 import { tlsAdvice } from "./settings.js";
 import { doNothing, onAbort } from "./signals.js";
@@ -13,6 +13,8 @@ const MAX_ATTEMPTS_IN_FLIGHT = 3;
 const LEADERLESS_CODES = ["unreachable", "not_ready", "no_quorum", "outcome_unknown"];
 /** A node that knows why it cannot serve says so within this time. */
 const REFUSAL_MS = 1000;
+/** A process that notices a deadline this late was paused (rule 24). */
+const PAUSE_THRESHOLD_MS = 100;
 const DEFAULT_ENDPOINT_ADVICE =
   "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); " +
   "start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS";
@@ -145,7 +147,10 @@ export class Exchange<T> {
         // A NAT gateway may have forgotten all connections. There is no time to try each one.
         for (const index of endpoints.keys()) this.#suspects.add(index);
       }
-      this.#record(previous, silenceError(previous.endpoint.address), sentAt - previous.sentAt < REFUSAL_MS);
+      const wasPaused = sentAt - this.#options.deadline >= PAUSE_THRESHOLD_MS;
+      const { address } = previous.endpoint;
+      const error = wasPaused && !this.#failures.mostTelling ? pauseError(address) : silenceError(address);
+      this.#record(previous, error, sentAt - previous.sentAt < REFUSAL_MS);
     }
     const isFirst = this.#lastIndex === undefined;
     const index = this.#lastIndex === undefined ? cluster.preferred : (this.#lastIndex + 1) % endpoints.length;
@@ -301,7 +306,8 @@ export class Exchange<T> {
     const { address, isURL } = flight.endpoint;
     if (error.code === "unreachable" || error.code === "outcome_unknown") {
       // The node's advice is for callers that retry by hand.
-      this.#retry(flight, new UnreachableError("no_leader", `${address} has no answer from a leader`));
+      const message = `${address} has no answer from a leader; run leasehold status`;
+      this.#retry(flight, new UnreachableError("no_leader", message));
     } else if (error.code === "tls_required") {
       this.#retry(flight, new LeaseholdError(error.code, `${address} requires TLS; ${tlsAdvice(isURL)}`));
     } else {

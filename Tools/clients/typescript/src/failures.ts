@@ -52,8 +52,14 @@ export function isLeaderless(error: LeaseholdError): boolean {
 }
 
 export function silenceError(address: string): LeaseholdError {
-  const advice = "check that the node runs, and that no firewall drops the packets";
+  const advice = "run leasehold status, and check that no firewall drops the packets";
   return new UnreachableError("silence", `no answer from ${address} in time; ${advice}`);
+}
+
+export function pauseError(address: string): LeaseholdError {
+  const cause = "this process was paused, or its event loop was blocked";
+  const advice = "allow a longer wait or timeout";
+  return new UnreachableError("silence", `no answer from ${address} was read in time: ${cause}; ${advice}`);
 }
 
 export interface Failure {

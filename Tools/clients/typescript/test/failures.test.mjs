@@ -23,7 +23,7 @@ async function errorOf({ clock, session }, request) {
 
 test("the most telling error ends a request, at any position", async () => {
   const order = [
-    [SILENT, "unreachable", /no answer from node-.*firewall/],
+    [SILENT, "unreachable", /no answer from node-.*leasehold status.*firewall/],
     [REFUSED, "unreachable", /refused/],
     [refusal(503, "not_ready"), "not_ready", /^not_ready$/],
     [refusal(503, "overloaded"), "overloaded", /overloaded/],

@@ -129,7 +129,14 @@ def ends_wait(error: LeaseholdError, was_accepted: bool) -> bool:
 
 def silence_error(endpoint: str) -> LeaseholdError:
     """The failure of an attempt that was neither refused nor answered."""
-    message = f"no answer from {endpoint} in time; check that the node runs, and that no firewall drops its packets"
+    message = f"no answer from {endpoint} in time; run leasehold status, and check that no firewall drops the packets"
+    return LeaseholdError("unreachable", message, {"cause": "silence"})
+
+
+def pause_error(endpoint: str) -> LeaseholdError:
+    """The failure of a request whose time has passed while the client could not run."""
+    cause = "this process was paused, or a call kept the GIL"
+    message = f"no answer from {endpoint} was read in time: {cause}; allow a longer wait or timeout"
     return LeaseholdError("unreachable", message, {"cause": "silence"})
 
 

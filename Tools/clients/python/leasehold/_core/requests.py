@@ -12,7 +12,7 @@ from typing import Any, Callable, NamedTuple, Sequence
 from .causes import FailureLog, cause_of, explain, is_transient
 from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
 from .early_attempts import EARLY_ANSWER_DELAY, EarlyAttempts
-from .errors import LeaseholdError, error_from_json, silence_error, tls_advice, wrong_port_error
+from .errors import LeaseholdError, error_from_json, pause_error, silence_error, tls_advice, wrong_port_error
 from .instances import Instance, Instances
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
 from .survey import Survey
@@ -28,6 +28,8 @@ MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
 MAX_SILENCE_BACKOFF = 4.0
 #: The most seconds of silence that a renewal accepts. A node that runs answers within this time.
 MAX_PATIENCE = 10.0
+#: A process that notices a deadline this many seconds late was paused (rule 24).
+_PAUSE_THRESHOLD = 0.1
 #: The codes of a node that knows why it cannot serve. It can take half a second to send them.
 _OUTAGES = ("not_ready", "no_quorum")
 #: The least seconds between two logged `Leasehold-Warning` fields, and the most characters of one.
@@ -288,7 +290,8 @@ class RequestTable:
             self.handle_response(request.attempts[-1], response, now)
         elif now >= request.deadline:
             silent = self.preferred_endpoint if request.last_endpoint is None else request.last_endpoint
-            self._give_up(request, self.error_of(request) or silence_error(self.endpoints[silent]), now)
+            timeout_error = pause_error if now - request.deadline >= _PAUSE_THRESHOLD else silence_error
+            self._give_up(request, self.error_of(request) or timeout_error(self.endpoints[silent]), now)
         elif self._would_obscure_outcome(request, now):
             self._schedule(request, math.inf)
         elif now < request.early_until and not self._early.spend():
@@ -540,7 +543,8 @@ class RequestTable:
         endpoint = self.endpoints[attempt.endpoint]
         # The advice of the node is for callers that write their requests by hand.
         if error.code in ("unreachable", "outcome_unknown"):
-            error = LeaseholdError("unreachable", f"{endpoint} has no answer from a leader", {"cause": "no_leader"})
+            message = f"{endpoint} has no answer from a leader; run leasehold status"
+            error = LeaseholdError("unreachable", message, {"cause": "no_leader"})
         elif error.code == "tls_required" and endpoint.lower().startswith("http:"):
             error = LeaseholdError(error.code, f"{endpoint} requires TLS; {tls_advice(self._are_urls)}")
         if error.code in ("key_reused", "request_expired") and request.instance:

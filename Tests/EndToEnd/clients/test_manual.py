@@ -1,6 +1,8 @@
 """Runs the examples of the task pages and the guides as printed. Only addresses and paths are replaced."""
 
 import ast
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -189,6 +191,47 @@ def test_revocation_ends_the_command(starters, line):
     wait_for(lambda: holders(line, "jobs/invoices"), TIMEOUT, "the holder")
     revoke().result()
     holder.result(status=79)
+
+
+@runs("use/locks.md", "Acquire in one process, and release in another")
+def test_another_process_releases_the_lock(starters, line):
+    acquire, *releases = starters
+    for release in releases:
+        acquire().result()
+        assert holders(line, "environments/staging")
+        release().result()
+        assert not holders(line, "environments/staging")
+
+
+@runs("use/locks.md", "Keep a lock for five minutes after the work")
+def test_cooldown_refuses_the_next_run(start, line):
+    assert "restarting" in start().result()
+    [holder] = holders(line, "restarts/web")
+    assert holder["remaining_ms"] == pytest.approx(300_000, abs=TIMEOUT * 1000)
+    assert "restarting" not in start().result(status=75)
+    line.value(None, "revoke", "restarts/web", "--now")
+    assert "restarting" in start().result()
+
+
+@runs("use/leader-election.md", "Health checks for a leader and its standbys")
+def test_standby_is_healthy_but_does_not_lead(start, line, cluster, monkeypatch):
+    def probe(program, path):
+        port = int(program.wait_for(r"probes at port (\d+)\n")[1])
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)) as connection:
+            connection.request("GET", path)
+            return connection.getresponse().status
+
+    monkeypatch.setenv("PORT", "0")
+    leader = start()
+    wait_for(lambda: probe(leader, "/leader") == 200, TIMEOUT, "the first leader")
+    standby = start()
+    await_waiter(line, "services/dispatcher")
+    assert (probe(leader, "/healthz"), probe(standby, "/healthz"), probe(standby, "/leader")) == (200, 200, 503)
+    line.value(None, "revoke", "services/dispatcher")
+    wait_for(lambda: probe(standby, "/leader") == 200, TIMEOUT, "the second leader")
+    assert probe(leader, "/leader") == 503
+    cluster.nodes[1].kill()
+    assert (probe(leader, "/healthz"), probe(standby, "/healthz")) == (200, 200)
 
 
 @pytest.mark.parametrize("ending", ["SIGINT", pytest.param("SIGKILL", marks=pytest.mark.nightly)])

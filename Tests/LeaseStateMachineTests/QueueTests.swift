@@ -175,7 +175,9 @@ final class QueueTests: XCTestCase {
         log.now = .seconds(12)
         XCTAssertEqual(log.renew(1, 2), [.ended(.expired), .waiting(position: 1)])
         XCTAssertEqual(log.events, ["expired a 1"])
-        XCTAssertEqual(log.acquireWithOptions("a", 3, wait: .none), held("a", 1, .seconds(3), holder: "h1"))
+        var former = LeaseError.CurrentHolder(name: "a", holder: "h1", token: FencingToken(1), remaining: .seconds(3))
+        former.isLockDelay = true
+        XCTAssertEqual(log.acquireWithOptions("a", 3, wait: .none), .refused(.held(former)))
         let view = log.machine.lease(named: "a")
         XCTAssertEqual(view.holders, [])
         XCTAssertEqual(view.holderCount, 0)

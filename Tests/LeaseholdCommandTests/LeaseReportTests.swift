@@ -22,12 +22,12 @@ final class LeaseReportTests: XCTestCase {
     func testLeasesHaveAllKeys() {
         XCTAssertEqual(
             Self.report([]).json.text,
-            #"{"name": "jobs/a", "capacity": 1, "holders": [], "waiter_count": 0, "#
+            #"{"name": "jobs/a", "capacity": 1, "holders": [], "lock_delays": [], "waiter_count": 0, "#
                 + #""record_version": null, "index": 17}"#)
         XCTAssertEqual(
             Self.report([Self.holder(Array("x".utf8))]).json.text,
             #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "c5", "token": "7", "holder": "h:1", "#
-                + #""capacity": 1, "value": "x", "remaining_ms": 14990}], "waiter_count": 0, "#
+                + #""capacity": 1, "value": "x", "remaining_ms": 14990}], "lock_delays": [], "waiter_count": 0, "#
                 + #""record_version": null, "index": 17}"#)
         assertHasSuffix(Self.report([], stale: true).json.text, #""index": 17, "staleness_ms": 42}"#)
     }

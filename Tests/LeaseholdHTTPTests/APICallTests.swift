@@ -118,7 +118,8 @@ final class APICallTests: XCTestCase {
         XCTAssertEqual(
             response.text,
             #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "c5", "token": "6", "holder": "h", "#
-                + #""capacity": 1, "value": null, "remaining_ms": 9000}], "waiter_count": 0, "record_version": null, "#
+                + #""capacity": 1, "value": null, "remaining_ms": 9000}], "lock_delays": [], "#
+                + #""waiter_count": 0, "record_version": null, "#
                 + #""index": 9, "last_success": null, "#
                 + #""queue": [{"claim": "c8", "holder": "w", "capacity": 1, "remaining_ms": 1000}], "next": null}"#
                 + "\n")

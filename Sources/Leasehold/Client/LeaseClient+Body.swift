@@ -118,7 +118,9 @@ extension LeaseClient {
         if let loss = lost.first.map({ $0.tenure.lostError($0.reason) }) ?? ending { onLoss?.exitAtOnce(after: loss) }
         let revoked = await releaseAll(tenures, timeout)
         if let revoked, end.loss == nil, ending == nil, !end.hasResigned {
-            (end.loss, end.wasStopped) = (revoked, true)
+            end.loss = revoked
+            end.wasStopped = true
+            thread.callbackQueue.reportEnd(revoked)
         }
         // A hang can follow from the loss of another lease.
         guard let (tenure, reason) = lost.first(where: { $0.reason != .hung }) ?? lost.first else { return }
@@ -171,7 +173,7 @@ extension LeaseClient {
         } catch {
             // A release that nobody waits for any more continues. The client's thread reports its failure.
             if !wasReleased, error != .unknown(.cancelled), error != .notDone(.cancelled) {
-                thread.callbackQueue.notify(.releaseFailed(name: tenure.name, token: tenure.token, error))
+                thread.callbackQueue.warn(.releaseFailed(name: tenure.name, token: tenure.token, error))
             }
             return nil
         }

@@ -1,3 +1,5 @@
+internal import LeaseholdSystem
+
 /// The shutdown of a server. <doc:SwiftServer> connects it to ServiceLifecycle.
 extension LeaseClient {
     /// Runs the services of a server, and shuts down in order: first others stop finding this process (``drain()``), then
@@ -17,7 +19,12 @@ extension LeaseClient {
             group.addTask {
                 guard (try? await shutdown()) != nil else { return }
                 await withDiscardingTaskGroup { steps in
-                    steps.addTask { if (try? await Task.sleep(for: limit)) != nil { running.cancel() } }
+                    steps.addTask {
+                        guard (try? await Task.sleep(for: limit)) != nil else { return }
+                        StandardStream.error.writeNonblocking(
+                            "leasehold: cancelling the services, which still run at the shutdown limit of \(limit)\n")
+                        running.cancel()
+                    }
                     await self.drain()
                     await stop()
                 }

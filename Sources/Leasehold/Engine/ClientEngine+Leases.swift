@@ -119,7 +119,7 @@ extension ClientEngine {
         }
         guard isDropped else { return }
         loop.cores[0].limitRenewal(of: tenure.lease, until: now, now: now)
-        thread.callbackQueue.notify(
+        thread.callbackQueue.warn(
             .dropped(name: tenure.name, token: tenure.token, remaining: tenure.remaining))
     }
 
@@ -138,7 +138,7 @@ extension ClientEngine {
                 case .unexpectedAnswer: LeaseholdError.unknown(.unexpectedAnswer)
                 case .neverSent: LeaseholdError.notDone(reason)
                 }
-            thread.callbackQueue.notify(
+            thread.callbackQueue.warn(
                 .releaseFailed(name: failed.tenure.name, token: failed.tenure.token, error))
         }
     }

@@ -127,14 +127,13 @@ final class ClientThread: Sendable {
     /// Ends a tenure that this client releases, unless its deadline has passed. The request follows.
     func markReleased(_ tenure: SharedTenure) {
         guard tenure.release() else { return }
-        callbackQueue.notify(.lost(tenure.lostError(tenure.endReason ?? .released)))
+        callbackQueue.reportEnd(tenure.lostError(tenure.endReason ?? .released))
     }
 
     /// Ends a tenure, and reports that once. Returns the work to cancel.
     func end(_ tenure: SharedTenure, _ reason: LossReason, after failure: EndpointFailure?) -> SharedTenure.Work? {
         guard let ended = tenure.end(reason, after: failure) else { return nil }
-        let event = LeaseClient.Event.lost(tenure.lostError(TenureEndReason(reason)))
-        if reason == .hung { callbackQueue.warn(event) } else { callbackQueue.notify(event) }
+        callbackQueue.reportEnd(tenure.lostError(TenureEndReason(reason)))
         return ended.work
     }
 

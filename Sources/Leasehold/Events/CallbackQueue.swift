@@ -32,6 +32,12 @@ final class CallbackQueue: Sendable {
         if hasEventHandlers { notify(event) } else { standardError.enqueue(event) }
     }
 
+    /// Reports the end of a tenure. A loss is a warning, because leaders and partitions return it to no caller.
+    func reportEnd(_ end: LeaseLostError) {
+        let event = LeaseClient.Event.lost(end)
+        if event.level == .error { warn(event) } else { notify(event) }
+    }
+
     /// Reports an acquire that will be repeated. Standard error gets only a few of them, however many calls wait, and so
     /// do handlers during an outage.
     /// - Parameter isRare: Whether the caller limits its reports itself.

@@ -84,11 +84,12 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             }
         }
 
-        /// What to do next. Empty if the node says that itself.
+        /// What to do next. Empty if the detail says that.
         package var advice: String {
             switch self {
             case .closed, .notListening: "check the addresses, and that the nodes are running"
-            case .silent: "check the addresses, the network and firewalls, and whether the nodes are overloaded"
+            case .silent:
+                "run leasehold status, and check the addresses, firewalls, and whether the nodes are overloaded"
             case .unresolved: "correct the name or its DNS record"
             case .wrongPort:
                 "give the client port, 7401 by default, and not the HTTP or peer port: an endpoint is HOST[:PORT[:HTTP_PORT]]"
@@ -97,8 +98,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             case .incompatible: "upgrade the older side"
             case .tlsNotSpoken: "remove LEASEHOLD_TLS, --tls or the setting tls, or start the nodes with --tls DIR"
             case .tlsRequired: "name a certificate folder in LEASEHOLD_TLS, --tls DIR or the setting tls"
-            case .untrusted: "check the endpoints and ca.crt"
-            case .notReady, .unauthenticated, .noQuorum: ""
+            case .notReady, .untrusted, .unauthenticated, .noQuorum: ""
             }
         }
     }

@@ -458,7 +458,11 @@ extension ClientCore {
         if awaitsSurvey(index), let obstacle = survey.obstacle, connections.hasRoute(now: context.now) {
             return .unreachable(obstacle)
         }
-        guard let refusal = requests[index].lastRefusal else { return .unreachable(unreachableReason) }
+        guard let refusal = requests[index].lastRefusal else {
+            let wasPaused = failures.isEmpty && context.now - requests[index].deadline >= ClientTiming.pauseThreshold
+            let message = "no answer was read in time: this process was paused; allow a longer wait or timeout"
+            return .unreachable(wasPaused ? Refusal(.unreachable, message: message) : unreachableReason)
+        }
         // A node that is not ready says less than one that misses its majority.
         return refusal.code == .notReady && lastFailure?.cause == .noQuorum
             ? .unreachable(unreachableReason) : .refused(refusal)

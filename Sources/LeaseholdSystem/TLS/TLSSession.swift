@@ -44,6 +44,8 @@ package import LeaseholdBase
     /// The OpenSSL verification errors that mean that no trusted CA was found. They include a signature failure, which
     /// another CA with the same name causes.
     private static let unknownIssuerErrors = [7, 18, 19, 20, 21]
+    /// OpenSSL's errors for a certificate that is not yet valid, or has expired.
+    private static let validityErrors = [9, 10]
     /// The largest plaintext of a record, in bytes.
     private static var maxRecordBytes: Int { 16 << 10 }
 
@@ -180,6 +182,9 @@ package import LeaseholdBase
         if let firstByte, !Self.firstBytes.contains(firstByte) { return .notSpoken }
         if isCertificate {
             let error = unsafe leasehold_tls_verification(raw, nil, 0)
+            if Self.validityErrors.contains(Int(error)) {
+                return .untrusted("\(reason); check this machine's clock, or run leasehold cert renew")
+            }
             guard Self.unknownIssuerErrors.contains(Int(error)) else { return .untrusted(reason) }
             return .untrusted(
                 "no CA in the ca.crt of this side has signed its certificate (\(reason)), so the address or the "
@@ -237,7 +242,7 @@ extension TLSSession {
     func refusalOfNode(_ node: ExpectedNode?, at host: String) -> TLSFailure? {
         guard context.trustsLeaseholdAuthority else {
             if unsafe leasehold_tls_is_host(raw, host) != 0 { return nil }
-            return .untrusted("it is not for \(host)")
+            return .untrusted("it is not for \(host); use a host name of its certificate, or have that name added")
         }
         let identity: Identity
         do throws(UnclearIdentity) { identity = try verifiedIdentity() } catch {

@@ -43,7 +43,7 @@ CAUSES = [
     Row("no majority at the default endpoints", "no_quorum", ["majority"], ["leasehold dev"]),
     Row("nothing listens", "unreachable", ["connection refused"]),
     Row("nothing listens at the default endpoints", "unreachable", ["connection refused", "leasehold dev"]),
-    Row("packets dropped", "unreachable", ["no answer", "firewall"], ["refused"]),
+    Row("packets dropped", "unreachable", ["no answer", "firewall", "leasehold status"], ["refused"]),
     Row("the nodes need TLS", "tls_required", ["LEASEHOLD_TLS"], ["https://"]),
     Row("the nodes have no TLS", "tls_not_spoken", ["do not use TLS", "LEASEHOLD_TLS"]),
     Row("a wrong CA", "untrusted_node", ["ca.crt"]),
@@ -271,7 +271,6 @@ def first_connection(lab, **options):
 
 
 @pytest.mark.short
-@pytest.mark.not_for("swift", reason="it has one advice for all untrusted nodes")
 def test_rule24_expired_certificate_of_a_node_is_not_a_wrong_ca(lab, secure):
     folder = add(lab.stage, secure.certificates, "client", lab.name)
     sign(secure.certificates, folder, "leasehold:node/1,IP:127.0.0.1", "20200101000000Z", "20200102000000Z", "serverAuth")
@@ -284,7 +283,6 @@ def test_rule24_expired_certificate_of_a_node_is_not_a_wrong_ca(lab, secure):
     assert "cert renew" in message and "clock" in message and "ca.crt" not in message, message
 
 
-@pytest.mark.not_for("swift", reason="it names a pause only as the reason of a loss")
 def test_rule24_pause_of_the_client_is_not_a_firewall(lab):
     with first_connection(lab, timeout=4) as (call, _):
         call.driver.signal(signal.SIGSTOP)

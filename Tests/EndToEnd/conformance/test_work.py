@@ -287,7 +287,6 @@ def test_rule29_exit_does_not_depend_on_standard_error(lab, state):
         hang_until_exit(lab, driver)
 
 
-@pytest.mark.not_for("swift", reason="it does not warn of this loss yet")
 def test_rule29_leader_logs_a_loss_that_only_the_release_reveals(lab):
     driver = lab.start()
     call = driver.lead(lab.name, ttl=600)

@@ -28,7 +28,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     /// The verdict of a run with this violation.
     package var verdict: Verdict {
         switch property {
-        case 16, 22, 23, 28, 46, 47, 48, 50, 51, 53: .liveness
+        case 16, 22, 23, 28, 46, 47, 48, 50, 51, 53, 55: .liveness
         case 17, 18: .linearizability
         default: .safety
         }

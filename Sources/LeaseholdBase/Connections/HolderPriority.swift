@@ -6,8 +6,9 @@
 package struct HolderPriority: Sendable {
     /// The most connections of holders that a turn reads. A gateway must be able to serve them all in that turn.
     package static var holdersPerTurn: Int { 128 }
-    /// When a client may repeat a refused acquire.
-    package static var retryDelay: Nanoseconds { .seconds(1) }
+    /// When a client may repeat a refused acquire. With its backoff, it then sends about as often as a holder with the
+    /// default TTL. Quicker retries could keep the server behind by themselves, and so be refused without end.
+    package static var retryDelay: Nanoseconds { .seconds(4) }
     package static var refusalMessage: String {
         "this server can hardly keep up with renewals, so it accepts no new claims for now; see leasehold status"
     }

@@ -41,6 +41,10 @@ package struct GuardianState: Hashable, Sendable {
 
     /// The first cause. Later events do not change it.
     package private(set) var cause: Cause?
+    /// What has ended the wait for the processes that outlasted their command. Nil unless it has ended early.
+    package private(set) var causeOfShortWait: Cause?
+    /// The regular end of that wait.
+    private var endOfWait = MonotonicTime.never
     /// Whether the runner no longer needs the guardian. Until then it stays, also after the command, to release the
     /// leases if the runner dies.
     package private(set) var isDismissed = false
@@ -107,7 +111,8 @@ package struct GuardianState: Hashable, Sendable {
     /// `>(gzip > file)`, and TERM would cut that file off.
     package mutating func commandExited(now: MonotonicTime) {
         if cause == nil { cause = .finished }
-        stopRemainingProcesses(at: isInterrupted ? now : now + grace)
+        endOfWait = min(endOfWait, now + grace)
+        stopRemainingProcesses(at: isInterrupted ? now : endOfWait)
     }
 
     /// A signal has asked the command to end. Processes that outlast it get no time to finish.
@@ -123,6 +128,7 @@ package struct GuardianState: Hashable, Sendable {
     /// The runner is gone, so nobody renews the lease or reports the command's status.
     package mutating func runnerExited(now: MonotonicTime) {
         if cause == nil { cause = .runner }
+        if cause == .finished, phase == .running { causeOfShortWait = .runner }
         if case .killing = phase { return }
         phase = .killing(since: now, next: now, pause: Self.pauseRange.lowerBound)
     }
@@ -130,6 +136,7 @@ package struct GuardianState: Hashable, Sendable {
     private mutating func beginEndOfLease() {
         guard phase == .running else { return }
         if cause == nil { cause = .lease }
+        if cause == .finished { causeOfShortWait = .lease }
         // A revoked lease can last for hours, but processes that have outlasted their command must not.
         let end = cause == .finished ? min(deadlines.killAt, stop.killAt) : deadlines.killAt
         phase = sendsTerminateFirst ? .terminateDue(by: end) : .terminated(by: end)
@@ -142,6 +149,7 @@ package struct GuardianState: Hashable, Sendable {
             if now < nextActionTime { return nil }
             if stop.terminateAt < min(deadlines.terminateAt, deadlines.killAt) {
                 if cause == nil { cause = .stop }
+                if cause == .finished, stop.terminateAt < endOfWait { causeOfShortWait = .stop }
                 phase = .terminateDue(by: stop.killAt)
             } else {
                 beginEndOfLease()

@@ -25,7 +25,7 @@ struct Guardian: ~Copyable {
     private var status: ExitStatus?
     /// For a job at a terminal: a process in the command's group, until the command has ended.
     private var signalProbe: SignalProbe?
-    /// The ID of that process. It is no process of the command, even while it is being killed.
+    /// The ID of that process. It may outlast the command while it is being killed, but no warning should name it.
     private var signalProbeID: Int32?
     /// The processes that had outlasted the command, and got a signal.
     private var stoppedProcesses: [String]?
@@ -111,9 +111,16 @@ struct Guardian: ~Copyable {
         if state.cause == .runner {
             Runner.warn("the command of \(lease) was killed, because its leasehold run has ended")
         } else if let stoppedProcesses, !stoppedProcesses.isEmpty {
+            let reason =
+                switch state.causeOfShortWait {
+                case .lease: "the lease was lost or revoked"
+                case .stop: "a signal, --max-hold or the move of a partition has ended the wait"
+                case .runner: "its leasehold run has ended"
+                case .finished, nil: "the grace period was over"
+                }
             Runner.warn(
                 "stopped \(printable(stoppedProcesses.joined(separator: ", "))), which the command of \(lease) had "
-                    + "left running; if such a process must finish, let the command wait for it")
+                    + "left running, because \(reason); if such a process must finish, let the command wait for it")
         }
     }
 
@@ -254,7 +261,7 @@ struct Guardian: ~Copyable {
             return 0
         } catch {
             // The runner sees that the channel is closed, and the kernel kills the command.
-            StandardStream.error.write("leasehold: the guardian of the command has failed: \(error)\n")
+            Runner.warn("the guardian of the command has failed: \(error)")
             return 1
         }
     }

@@ -118,13 +118,11 @@ extension Subcommand {
             if let heldStatus, [.held, .budgetExceeded].contains(failure.code) {
                 failure.exitStatus = Int32(heldStatus)
             }
-            if [.lost, .maxHoldExceeded].contains(failure.code) {
+            if failure.code != .held || !arguments.has("quiet") {
                 // The command may have filled the pipe. A supervisor restarts this process only after its exit.
                 let stream = StandardStream.error
                 stream.writeNonblocking(stream.journalPrefix(.error) + arguments.output.render(failure))
-                return failure.exitStatus
             }
-            guard failure.code == .held, arguments.has("quiet") else { throw failure }
             return failure.exitStatus
         }
     }

@@ -81,6 +81,11 @@ def test_lingering_process_is_named_and_does_not_fail_a_job(line, tmp_path):
     assert line.run(*words) == (0, "", ""), "the job is done"
 
 
+def test_warning_names_what_has_ended_the_wait_for_remaining_processes(line, tmp_path):
+    words = ["run", tmp_path.name, "--ttl", "10m", "--grace", "4m", "--max-hold", "2s", "--", "sh", "-c", "sleep 600 &"]
+    assert "--max-hold" in line.run(*words)[2]
+
+
 @pytest.mark.parametrize(("limit", "script", "status"), [("--grace", "sleep 600 &", 0), ("--max-hold", "sleep 600", 124)])
 def test_message_about_stopped_processes_does_not_wait_for_a_full_pipe(line, tmp_path, limit, script, status):
     reader, writer = os.pipe()

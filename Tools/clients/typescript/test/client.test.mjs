@@ -76,6 +76,20 @@ test("timers and requests run outside the trace in which the client was created"
   });
 });
 
+test("a warning leaves standard error blocking for children", { skip: process.platform !== "linux" }, async () => {
+  const program = `
+    const { logWarning } = require(${JSON.stringify(createRequire(import.meta.url).resolve("../dist/log.js"))});
+    const mode = () => /flags.*/.exec(require("node:fs").readFileSync("/proc/self/fdinfo/2", "utf8"))[0];
+    const before = mode();
+    logWarning({ message: "x" });
+    process.exit(mode() === before ? 0 : 1);`;
+  // Standard error is a socket, and then a pipe.
+  for (const script of ['"$@"', 'set -o pipefail; "$@" 2>&1 | cat']) {
+    const child = spawn("bash", ["-c", script, "bash", process.execPath, "-e", program]);
+    assert.deepEqual(await once(child, "exit"), [0, null]);
+  }
+});
+
 test("a log that nobody reads does not prevent an exit", async () => {
   const program = `
     const { logWarning } = require(${JSON.stringify(createRequire(import.meta.url).resolve("../dist/log.js"))});

@@ -50,6 +50,7 @@ final class StateLimitTests: XCTestCase {
     func testTrap51_everyKindOfStateIsLimited() {
         forEachCase(["claims", "values", "records", "requests"]) { kind in
             XCTAssertNil(log.machine.fullnessWarning)
+            XCTAssertFalse(log.machine.isFull)
             full = .refused(.stateFull(StateKind.allCases.first { $0.name == kind } ?? .leases))
             fill { name in
                 switch kind {
@@ -61,6 +62,7 @@ final class StateLimitTests: XCTestCase {
             }
             XCTAssertLessThan(abs(log.machine.stateBytes - Self.limit), 256)
             XCTAssertEqual(log.machine.fullnessWarning?.hasPrefix("the state is 10"), true)
+            XCTAssertTrue(log.machine.isFull)
             XCTAssertEqual(try StateMachine(snapshot: log.machine.snapshotBytes()).stateBytes, log.machine.stateBytes)
         }
     }

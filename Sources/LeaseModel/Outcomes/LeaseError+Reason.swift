@@ -8,8 +8,8 @@ extension LeaseError {
     package var reason: String {
         switch self {
         case .held(let held) where held.isLockDelay:
-            "\(held.name) is blocked for another \(formatRemaining(held.remaining)) by the lock-delay of "
-                + "\(held.holder), which held it under token \(held.token.rawValue)"
+            "nobody holds \(held.name), but it is blocked: \(held.holder) held it under token \(held.token.rawValue), "
+                + "and that holder's lock-delay runs for another \(formatRemaining(held.remaining))"
         case .held(let held) where !held.waiter.isEmpty:
             "\(held.waiter) waits for \(held.name), which \(held.holder) holds, and later claims cannot overtake it"
         case .held(let held):

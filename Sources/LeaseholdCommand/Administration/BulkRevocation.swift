@@ -47,7 +47,8 @@ struct BulkRevocation: ~Copyable {
     mutating func run() throws(CommandError) -> Int32 {
         try findClaims()
         if lockDelayCount > 0 {
-            let effect = mode == .now ? "they count as holders here" : "only --now ends them"
+            let effect =
+                mode == .now ? "--now ends them too, and the number of holders includes them" : "only --now ends them"
             arguments.output.warn("matching lock-delays: \(lockDelayCount); \(effect)")
         }
         guard let first = claims.first, let last = claims.last else {

@@ -105,16 +105,17 @@ extension ClientSession {
     }
 
     fileprivate mutating func revoke(_ order: ForcedEnd) throws(CommandError) -> ClaimStatus {
-        let answer: RequestAnswer
         do throws(CommandError) {
-            answer = try perform { (core, now) throws(SubmissionError) in try core.submit(.forceEnd(order), now: now) }
+            let answer = try perform { (core, now) throws(SubmissionError) in
+                try core.submit(.forceEnd(order), now: now)
+            }
+            guard case .outcome(.endForced(_, let status)) = answer else { throw Self.unexpectedAnswerError(answer) }
+            return status
         } catch {
             guard error.code == .lost else { throw error }
             let advice = order.mode == .now ? "" : "; if it still blocks \(order.claim.name), use --now"
             let message = "nothing was done: claim \(order.claim.id) has already ended\(advice)"
             throw CommandError(.lost, message, details: error.details)
         }
-        guard case .outcome(.endForced(_, let status)) = answer else { throw Self.unexpectedAnswerError(answer) }
-        return status
     }
 }

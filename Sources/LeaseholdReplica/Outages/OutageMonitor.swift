@@ -1,8 +1,8 @@
-internal import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdWire
 
 /// Since when and why other nodes are not connected, and what this node has reported about outages.
-struct OutageMonitor: Sendable {
+package struct OutageMonitor: Sendable {
     /// Whether this node has announced to its clients that it lacks a leader.
     var isAnnounced = false
     /// One for each link.
@@ -17,8 +17,10 @@ struct OutageMonitor: Sendable {
     /// How long a cluster with a leader may commit nothing before that is an outage. Requests time out by then.
     static var maxCommitWait: Nanoseconds { .seconds(10) }
 
+    package init() {}
+
     /// Records the progress of the log. Followers do so too, because stalled leaders transfer to each other.
-    mutating func recordLog(committed: LogIndex, last: LogIndex, now: MonotonicTime) {
+    package mutating func recordLog(committed: LogIndex, last: LogIndex, now: MonotonicTime) {
         if committed == last {
             commitWait = nil
         } else if commitWait?.index != committed {
@@ -27,7 +29,7 @@ struct OutageMonitor: Sendable {
     }
 
     /// Whether entries have waited too long behind this commit index.
-    func isCommitStalled(at committed: LogIndex, now: MonotonicTime) -> Bool {
+    package func isCommitStalled(at committed: LogIndex, now: MonotonicTime) -> Bool {
         guard let commitWait else { return false }
         return commitWait.index == committed && now - commitWait.since >= Self.maxCommitWait
     }

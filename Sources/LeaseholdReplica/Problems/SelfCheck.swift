@@ -60,7 +60,7 @@ package enum SelfCheck {
         let isStalled = replica.health.outages.isCommitStalled(at: replica.raft.commitIndex, now: now)
         let effect = isStalled ? "no lease is granted or renewed" : "no new lease is granted"
         if !replica.hasSpaceForLeases() {
-            return problem("\(effect), because no majority of the voters has disk space", next: "free some space")
+            return problem("\(effect), because no majority of the voters has disk space", next: "see each disk_low")
         }
         if isStalled {
             let cause = "\(effect), because no majority of the voters stores new entries"

@@ -9,7 +9,7 @@ extension ErrorReport {
         var (advice, details): (String?, [JSON.Member]) = (nil, [])
         switch error {
         case .held(let held):
-            let remedy = held.isLockDelay ? ", and leasehold revoke --now ends the lock-delay" : ""
+            let remedy = held.isLockDelay ? "; leasehold get shows all lock-delays, and revoke --now ends one" : ""
             advice = "\(waitOption) says how long to wait for it\(remedy)"
             details = [
                 ("name", .string(held.name)), ("holder", .string(held.holder)),

@@ -6,7 +6,8 @@ extension LeaseView {
     package var vacancyMessage: String {
         guard let longest = lockDelays.map(\.remaining).max(), capacity != Limits.unlimited else {
             let hasQueue = waiterCount > 0
-            return "nobody holds \(name)" + (hasQueue ? ", but claims wait for it, as for a disruption budget" : "")
+            return "nobody holds \(name)"
+                + (hasQueue ? ", but it has a queue, which a disruption budget may block" : "")
         }
         return "nobody holds \(name), but a lock-delay runs for another \(formatRemaining(longest)); "
             + "leasehold revoke --now ends it"

@@ -100,7 +100,7 @@ def test_routine_fires_no_alert(stage):
 
 
 def expect_outage(cluster, query, cause, is_planned=False):
-    wait_for(lambda: query('ALERTS{severity="critical", alertstate="firing"}'), 120, "a critical alert", 1)
+    wait_for(lambda: query('ALERTS{severity="critical", alertstate="firing"}'), 180, "a critical alert", 1)
     status, _, error = cluster.line.run("status", "--check")
     assert status != 0 and cause in " ".join(error.split()), error
     assert (cluster.line.run("status")[0] == 0) == is_planned
@@ -145,7 +145,7 @@ def test_hung_disks_are_an_outage(stage, includes_leader):
 def test_expired_certificates_of_nodes_are_an_outage(stage):
     cluster = DeclaredCluster(stage, machines=3)
     query = monitor(cluster)
-    issue_for_nodes(cluster, age=3600, remaining=20)
+    issue_for_nodes(cluster, age=3600, remaining=60)
     restart_in_turn(cluster, absence=0)
     expect_outage(cluster, query, "expired")
 

@@ -69,6 +69,7 @@ def test_restores_on_every_node_grant_nothing_until_one_is_left(cluster):
     cluster.line.failure(78, "wrong_cluster", "acquire", "job")
     cluster.line.environment["LEASEHOLD_ENDPOINTS"] = kept.client_address
     await_problem(kept, "restore_conflict", others[0].client_address, line=cluster.line)
+    kept.await_log(" error not_granting ")
     cluster.line.failure(78, "wrong_cluster", "backup", "end-quarantine", "--force")
     assert '"quarantined"' in str(cluster.line.run("acquire", "job", "-o", "json"))
     assert cluster.line.run("node", "health", kept.client_address, "--ready")[0] == 69

@@ -7,6 +7,7 @@ groups:
         expr: >-
           max by (job) (max_over_time(up{job=~"leasehold.*"}[1h])) unless max by (job) (leasehold_raft_is_leader == 1
           unless ignoring (code) leasehold_problems{code=~"no_quorum|not_granting|quarantine"} > 0)
+          or absent(up{job=~"leasehold.*"})
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -41,7 +42,7 @@ groups:
         expr: >-
           max by (job) (leasehold_failures_tolerated and leasehold_raft_is_leader == 1)
           < max by (job) (floor(((leasehold_nodes_declared or leasehold_voters) - 1) / 2) and leasehold_raft_is_leader == 1)
-        for: 5m
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The cluster tolerates {{ $value }} failures, which is fewer than its size allows."

@@ -40,7 +40,7 @@ def issue(cluster, folder, uri, age, remaining):
 
 def issue_for_nodes(cluster, **period):
     for node in cluster.declared:
-        issue(cluster, f"{cluster.certificates}/node-{node.host}", f"leasehold:node/{node.host},IP:{node.host}", **period)
+        issue(cluster, f"{cluster.certificates}/node-{node.host}", f"leasehold:node/{node.host},DNS:localhost", **period)
 
 
 def stop(node):
@@ -160,6 +160,7 @@ def test_quarantine_is_a_planned_outage(stage):
         shutil.rmtree(node.data)
     first = cluster.declared[0]
     flags = ["--data", first.data, "--nodes", cluster.endpoints, "--node-name", first.client_address]
+    flags += ["--tls", f"{cluster.certificates}/node-{first.host}"]
     cluster.line.value(None, "backup", "restore", backup, *flags, "--quarantine", "1h")
     cluster.start()
     expect_outage(cluster, query, "(quarantine)", is_planned=True)

@@ -40,7 +40,8 @@ def issue(cluster, folder, uri, age, remaining):
 
 def issue_for_nodes(cluster, **period):
     for node in cluster.declared:
-        issue(cluster, f"{cluster.certificates}/node-{node.host}", f"leasehold:node/{node.host},DNS:localhost", **period)
+        names = f"leasehold:node/{node.host},DNS:localhost,IP:{node.host}"
+        issue(cluster, f"{cluster.certificates}/node-{node.host}", names, **period)
 
 
 def stop(node):

@@ -16,7 +16,7 @@ final class AdministrationTests: XCTestCase {
         XCTAssertEqual(log.forceEnd(1, .afterGrace(.seconds(15))), .endForced(claim: ClaimID(1), ending))
         XCTAssertEqual(log.renew(1), [ending])
         // The first forced end decides.
-        XCTAssertEqual(log.forceEnd(1, .afterGrace(.zero)), .endForced(claim: ClaimID(1), ending))
+        XCTAssertEqual(log.forceEnd(1, .afterGrace(.zero)), .endForced(claim: ClaimID(1), ending, isRepeated: true))
         log.pulse(after: .seconds(15))
         XCTAssertEqual(log.events, ["revoked a 1", "granted a 2"])
         XCTAssertEqual(log.output.events.first?.note, note)

@@ -31,7 +31,7 @@ extension LeaseError {
             "the capacity of the target claim does not allow the other holders, or an earlier waiter has a smaller one"
         case .quotaExceeded(let prefix, 0): "a quota allows no claims under \(prefix)"
         case .quotaExceeded(let prefix, let limit):
-            "there are already \(limit) claims under \(prefix), as many as its quota allows"
+            "the quota of \(limit) claims under \(prefix) is used up"
         case .budgetExceeded("", _, _): "another client waits until the disruption budget of its service has room"
         case .budgetExceeded(let service, _, 0): "\(service) has no registered members, so none can be taken down"
         case .budgetExceeded(let service, let available, let expected):

@@ -12,7 +12,8 @@ package enum Outcome: Hashable, Sendable {
     case updated(claim: ClaimID)
     case settingsChanged
     /// An administrator has ended the claim, as of its deadline or already: `ending` or `ended`.
-    case endForced(claim: ClaimID, ClaimStatus)
+    /// If an earlier command had already set its end, `isRepeated` is true, and nothing has changed.
+    case endForced(claim: ClaimID, ClaimStatus, isRepeated: Bool = false)
     /// The lease was transferred to this claim, with this token.
     case transferred(to: ClaimID, token: FencingToken)
     /// The quota was set or removed.
@@ -95,10 +96,11 @@ extension Outcome {
             bytes.append(5)
             bytes.append(uint64: claim.rawValue)
         case .settingsChanged: bytes.append(6)
-        case .endForced(let claim, let status):
+        case .endForced(let claim, let status, let isRepeated):
             bytes.append(8)
             bytes.append(uint64: claim.rawValue)
             status.encode(into: &bytes)
+            bytes.append(isRepeated ? 1 : 0)
         case .transferred(let claim, let token):
             bytes.append(9)
             bytes.append(uint64: claim.rawValue)
@@ -151,7 +153,8 @@ extension Outcome {
         case 7: self = .refused(try LeaseError(decoding: &reader))
         case 8:
             let claim = ClaimID(try reader.uint64())
-            self = .endForced(claim: claim, try ClaimStatus(decoding: &reader))
+            let status = try ClaimStatus(decoding: &reader)
+            self = .endForced(claim: claim, status, isRepeated: try reader.byte() != 0)
         case 9:
             let claim = ClaimID(try reader.uint64())
             self = .transferred(to: claim, token: FencingToken(try reader.uint64()))

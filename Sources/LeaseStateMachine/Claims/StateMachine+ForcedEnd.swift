@@ -26,7 +26,8 @@ extension StateMachine {
             return .endForced(claim: id, .ended(.revoked, note: note))
         }
         // The first forced end decides when and why the claim ends. Later ones change nothing.
-        if claimStore.forcedEndReason(ofClaim: slot) == nil {
+        let isRepeated = claimStore.forcedEndReason(ofClaim: slot) != nil
+        if !isRepeated {
             marks.hit(.forcedEndScheduled)
             // A full state does not prevent the end, but only the audit log gets the text of the note.
             let keepsText = hasRoom(
@@ -39,7 +40,7 @@ extension StateMachine {
             claimStore.extendDeadline(of: slot, to: logTime + grace)
             longestHold.record(grace + claimStore.details(ofClaim: slot).lockDelay, at: logTime)
         }
-        return .endForced(claim: id, status(ofLive: slot))
+        return .endForced(claim: id, status(ofLive: slot), isRepeated: isRepeated)
     }
 
     /// Frees the slot of a claim that has ended. Returns nil unless its lock-delay runs.

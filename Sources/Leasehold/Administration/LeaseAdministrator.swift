@@ -58,7 +58,7 @@ public struct LeaseAdministrator: Sendable {
         let request = CoreRequest<ClaimStatus>(.administer) { core, timeout, now throws(SubmissionError) in
             try core.submit(.forceEnd(forcedEnd), timeout: timeout, now: now)
         } answer: {
-            if case .outcome(.endForced(_, let status)) = $0 { status } else { nil }
+            if case .outcome(.endForced(_, let status, _)) = $0 { status } else { nil }
         }
         let status = try await client.thread.call(request, timeout: timeout)
         guard case .ending(_, let validFor, _) = status else { return .zero }

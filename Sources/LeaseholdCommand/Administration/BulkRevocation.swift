@@ -23,6 +23,8 @@ struct BulkRevocation: ~Copyable {
     /// A lease with more holders or lock-delays than a list shows.
     private var uncheckedLease: String?
     private var endedCount = 0
+    /// Those of them that had been revoked before.
+    private var repeatedCount = 0
     /// Claims that had ended by themselves.
     private var goneCount = 0
     private var longestRemaining = Nanoseconds.zero
@@ -66,6 +68,9 @@ struct BulkRevocation: ~Copyable {
         }
         if arguments.output.format == .table { Runner.warn("ending \(printable(range))") }
         try endClaims()
+        if endedCount == repeatedCount {
+            arguments.output.warnOfNoChange("all claims had ended, or were revoked before")
+        }
         let endText = longestRemaining > .zero ? "in \(formatRemaining(longestRemaining)) at the latest" : "now"
         let result = JSON.object([
             ("revoked", .number(endedCount)), ("already_ended", .number(goneCount)),
@@ -150,7 +155,8 @@ struct BulkRevocation: ~Copyable {
 
     private mutating func record(_ result: RequestResult) -> CommandError? {
         switch result {
-        case .done(.outcome(.endForced(_, let status))):
+        case .done(.outcome(.endForced(_, let status, let isRepeated))):
+            if isRepeated { repeatedCount += 1 }
             endedCount += 1
             longestRemaining = max(longestRemaining, status.remainingAfterForcedEnd)
         case .done(.outcome(.refused(.ended))), .done(.outcome(.refused(.claimUnknown))): goneCount += 1

@@ -25,6 +25,7 @@ extension Subcommand {
 
             With --now it is free immediately. Until the holder notices, only resources that check fencing tokens are
             protected, so use --now for holders that are certainly gone. Only --now ends the lock-delay of a former holder.
+            Its tenure is over by then, so only the audit log gets the note.
 
             With --prefix, --identity or both, the command only says how many holders it would end. With --force it ends
             each of them like a single one. Waiters stay: to skip those of an identity, first use leasehold rule block.
@@ -85,8 +86,8 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     let claim = if let named { named } else { try session.onlyClaim(of: name, endedBy: end) }
     let order = ForcedEnd(
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
-    let remaining = try session.revoke(order).remainingAfterForcedEnd
-    if case .afterGrace(let grace) = end, remaining > .zero, remaining + .seconds(1) < grace {
+    let (remaining, isRepeated) = try session.revoke(order)
+    if isRepeated {
         arguments.output.warnOfNoChange("the claim was revoked before, and the first grace period applies")
     }
     let result = JSON.endForced(order.claim, remaining: remaining)
@@ -104,13 +105,17 @@ extension ClientSession {
         do { return try lease.onlyClaim(endedBy: mode, claimOption: "--claim") } catch { throw CommandError(error) }
     }
 
-    fileprivate mutating func revoke(_ order: ForcedEnd) throws(CommandError) -> ClaimStatus {
+    fileprivate mutating func revoke(_ order: ForcedEnd) throws(CommandError) -> (
+        remaining: Nanoseconds, isRepeated: Bool
+    ) {
         do throws(CommandError) {
             let answer = try perform { (core, now) throws(SubmissionError) in
                 try core.submit(.forceEnd(order), now: now)
             }
-            guard case .outcome(.endForced(_, let status)) = answer else { throw Self.unexpectedAnswerError(answer) }
-            return status
+            guard case .outcome(.endForced(_, let status, let isRepeated)) = answer else {
+                throw Self.unexpectedAnswerError(answer)
+            }
+            return (status.remainingAfterForcedEnd, isRepeated)
         } catch {
             guard error.code == .lost else { throw error }
             let advice = order.mode == .now ? "" : "; if it still blocks \(order.claim.name), use --now"

@@ -32,10 +32,11 @@ extension Subcommand {
         }
         let isReleased = reason == .released
         let result = JSON.released(ClaimReference(id: claim, name: name), reason)
-        let done = isReleased ? "claim \(claim) of \(name) is released" : "claim \(claim) of \(name) had \(reason.code)"
+        let done = isReleased ? "claim \(claim) of \(name) is released" : "claim \(claim) of \(name) had already ended"
         try arguments.output.write(result, done: done) {
             fieldTable([
-                ("name", name), ("claim", "\(claim)"), ("released", isReleased ? "yes" : "no, it had \(reason.code)"),
+                ("name", name), ("claim", "\(claim)"),
+                ("released", isReleased ? "yes" : "no, it had already ended (\(reason.code))"),
             ])
         }
         guard isReleased else { throw CommandError.ended(reason) }

@@ -155,7 +155,7 @@ struct APICall: HTTPCall {
         case (.history, .history(let history)):
             return HTTPResponse(.object([("tenures", HistoryReport(tenures: history.tenures).json)]))
         case (.forceEnd(let end), .lease(let found)): return try endOnlyClaim(end, found.lease, &core, now)
-        case (.forceEnd(let end), .outcome(.endForced(let claim, let status))):
+        case (.forceEnd(let end), .outcome(.endForced(let claim, let status, _))):
             let reference = ClaimReference(id: claim, name: end.claim.name)
             return HTTPResponse(.endForced(reference, remaining: status.remainingAfterForcedEnd))
         default: break

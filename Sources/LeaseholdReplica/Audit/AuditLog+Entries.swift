@@ -12,7 +12,7 @@ extension AuditLog {
     /// Writes a line for each lease that an entry has granted or ended, in the order of its events.
     mutating func writeEvents(of output: borrowing ApplyOutput, _ header: EntryHeader) {
         var forced: ClaimID?
-        if output.isExecuted, case .endForced(let claim, .ended) = output.outcome { forced = claim }
+        if output.isExecuted, case .endForced(let claim, .ended, _) = output.outcome { forced = claim }
         for event in output.events {
             switch event.kind {
             case .queued, .updated, .record: continue

@@ -27,7 +27,9 @@ extension ErrorReport {
             // If all members are available, waiting does not help: the service is too small for its budget.
             advice =
                 available == expected && expected > 0
-                ? "the budget does not allow it with so few members" : "try again when the service has recovered"
+                ? "the budget does not allow it with so few members"
+                : "missing members count, and so does each claim with this budget until its lock-delay is over; "
+                    + "leasehold list shows both"
             details = [
                 ("service", .string(service)), ("available", .number(available)), ("expected", .number(expected)),
             ]

@@ -57,7 +57,7 @@ package struct Refusal: Hashable, Sendable {
     }
 
     package static var diskLowReason: String {
-        "the disk space reserved for the journal is nearly used up, and the rest is kept for renewals and releases"
+        "the disk space reserved for the journal is nearly used up, and any rest is kept for renewals and releases"
     }
 
     package init(_ code: ErrorCode, scope: Scope = .node, retryAfter: Nanoseconds = .zero, message: String = "") {

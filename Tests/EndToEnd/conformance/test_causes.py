@@ -8,8 +8,10 @@ import os
 import pathlib
 import signal
 import socket
+import socketserver
 import ssl
 import subprocess
+import threading
 import time
 import typing
 
@@ -276,10 +278,17 @@ def test_rule24_expired_certificate_of_a_node_is_not_a_wrong_ca(lab, secure):
     sign(secure.certificates, folder, "leasehold:node/1,IP:127.0.0.1", "20200101000000Z", "20200102000000Z", "serverAuth")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
-    with first_connection(lab, LEASEHOLD_TLS=secure.trust) as (call, connection):
+
+    def shake_hands(connection, *_):
         with contextlib.suppress(OSError):
             context.wrap_socket(connection, server_side=True).close()
-        message = call.error("untrusted_node")["message"]
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), shake_hands) as server, contextlib.ExitStack() as cleanup:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+        cleanup.callback(server.shutdown)
+        driver = lab.start([f"127.0.0.1:{server.server_address[1]}"], LEASEHOLD_TLS=secure.trust)
+        message = driver.hold(NAME).error("untrusted_node")["message"]
     assert "cert renew" in message and "clock" in message and "ca.crt" not in message, message
 
 

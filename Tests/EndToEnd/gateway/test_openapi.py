@@ -174,6 +174,8 @@ def use_claims(call):
     call("cancel", name="a", request="00000000000000ff-1")
     call("getHistory", name="a")
     assert any(event["event"] == "revoked" for event in events)
+    call("acquire", name="delayed", ttl="1s", lock_delay="1h")
+    wait_for(lambda: call("getLease", name="delayed")["lock_delays"], 30, "the lock-delay", 0.2)
 
 
 def use_records(call):

@@ -143,7 +143,9 @@ def test_command_without_an_effect_warns_and_succeeds(stage):
         assert status == 0, error
         return error
 
+    cluster.admin.value(None, "acquire", "held", "--ttl", "1h")
     for command in (
+        "revoke held",
         "rule add client/other read",
         "rule set " + write_rules(stage, "client/app hold\n"),
         "rule block client/app",

@@ -245,7 +245,7 @@ extension ModelRun {
         case .cancelled(.hadEnded): coverage.note("cancelled after end")
         case .updated: coverage.note("updated")
         case .settingsChanged: coverage.note("settings")
-        case .endForced(_, .ending): coverage.note("forced end scheduled")
+        case .endForced(_, .ending, _): coverage.note("forced end scheduled")
         case .endForced: coverage.note("forced end")
         case .transferred: coverage.note("transferred")
         case .quotaChanged: coverage.note("quota")

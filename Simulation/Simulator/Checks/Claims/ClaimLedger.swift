@@ -278,7 +278,7 @@ final class ClaimLedger {
         case (.renew(let items), _):
             let statuses = output.statuses
             for (item, status) in zip(items, statuses) { checkRenewal(item, status, entry, &findings) }
-        case (.forceEnd(let forcedEnd), .endForced(let claim, .ending)):
+        case (.forceEnd(let forcedEnd), .endForced(let claim, .ending, _)):
             guard let name = recordAdministrativeEnd(of: claim, forcedEnd.mode, entry) else { break }
             checkRight(of: command?.header.identity, .manage, name, entry, "ends claim \(claim)", &findings)
         default: break

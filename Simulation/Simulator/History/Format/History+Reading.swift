@@ -236,7 +236,9 @@ extension Operation.Output {
         case "settings": self = .outcome(.settingsChanged)
         case "administered":
             self = .outcome(
-                .endForced(claim: try fields.claim(), try ClaimStatus(try fields.fields("status"))))
+                .endForced(
+                    claim: try fields.claim(), try ClaimStatus(try fields.fields("status")),
+                    isRepeated: fields.has("repeated") ? try fields.bool("repeated") : false))
         case "transferred": self = .outcome(.transferred(to: try fields.claim(), token: try fields.token()))
         case "updated": self = .outcome(.updated(claim: try fields.claim()))
         case "refused": self = .outcome(.refused(try LeaseError(try fields.fields("error"))))

@@ -216,9 +216,9 @@ extension Outcome {
             return [field("is", "refused"), ("error", .object(error.members))]
         case .renewed: return [field("is", "renewal")]
         case .settingsChanged: return [field("is", "settings")]
-        case .endForced(let claim, let status):
+        case .endForced(let claim, let status, let isRepeated):
             return [
-                field("is", "administered"), field("claim", claim.rawValue),
+                field("is", "administered"), field("claim", claim.rawValue), field("repeated", isRepeated),
                 ("status", .object(status.members)),
             ]
         case .transferred(let claim, let token):
@@ -296,7 +296,7 @@ extension LeaseError {
                 field("is", nameInHistory), field("name", held.name), field("holder", held.holder),
                 field("token", held.token.rawValue), field("remaining", held.remaining),
             ] + (held.waiter.isEmpty ? [] : [field("waiter", held.waiter)])
-                + (held.isLockDelay ? [("lockDelay", JSON.bool(true))] : [])
+                + (held.isLockDelay ? [field("lockDelay", true)] : [])
         case .ended(let reason): [field("is", nameInHistory), field("reason", "\(reason)")]
         case .stateFull(let kind): [field("is", nameInHistory), field("largest", kind.name)]
         case .alreadyDone(let completion): [field("is", nameInHistory)] + completion.members

@@ -97,7 +97,7 @@ extension Operation.Output: CustomStringConvertible {
         case .refused(let error): "refused, \(error.nameInHistory)"
         case .renewed: "renewed"
         case .settingsChanged: "settings changed"
-        case .endForced(let claim, let status): "\(claim) \(describe(status))"
+        case .endForced(let claim, let status, _): "\(claim) \(describe(status))"
         case .transferred(let claim, let token): "transferred to \(claim) with \(token)"
         case .recordWritten(let version, let claim, let status):
             "version \(version), claim \(claim) \(describe(status))"

@@ -43,7 +43,7 @@ extension ReferenceModel {
             claims[position].scheduledEnd = ScheduledEnd(note: note, hasMovedDeadline: deadline != claim.deadline)
             claims[position].deadline = deadline
         }
-        return .endForced(claim: id, status(of: id))
+        return .endForced(claim: id, status(of: id), isRepeated: claim.scheduledEnd != nil)
     }
 
     /// A transfer is the only exception to the queue order: the holder chooses the next holder.

@@ -216,7 +216,7 @@ private struct HistoryByLease {
             all[position].calls.update(token, update.value, operation, number)
         case .forceEnd(let forcedEnd):
             var isOver = false
-            if case .done(.outcome(.endForced(_, .ended))) = operation.result { isOver = true }
+            if case .done(.outcome(.endForced(_, .ended, _))) = operation.result { isOver = true }
             recordForcedEnd(of: forcedEnd.claim, isOver: isOver, operation, number)
         case .transfer(let transfer):
             var isOver = false

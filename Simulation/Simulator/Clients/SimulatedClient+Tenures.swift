@@ -240,7 +240,7 @@ extension SimulatedClient {
 
 extension LossReason {
     /// True if the cluster may still have the claim.
-    fileprivate var isLocalExpiration: Bool {
+    var isLocalExpiration: Bool {
         switch self {
         case .expiredLocally, .processPaused: true
         default: false

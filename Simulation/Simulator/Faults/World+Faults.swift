@@ -20,13 +20,20 @@ extension World {
             }
             return
         }
+        beginFault(position, targets: processIndices, others: fault.others) { fault.description(nodes: plan.nodes) }
+    }
+
+    /// Begins a fault whose processes are known.
+    /// - Parameter others: The other side of a network fault. Empty means all other processes.
+    func beginFault(_ position: Int, targets processIndices: [Int], others: [Int], description: () -> String) {
+        let fault = plan.faults[position]
         faultEngine[position].isActive = true
         faultEngine[position].targets = processIndices
         faultEngine[position].peers =
-            fault.others.isEmpty ? processes.indices.filter { !processIndices.contains($0) } : fault.others
+            others.isEmpty ? processes.indices.filter { !processIndices.contains($0) } : others
         statistics.faults += 1
         http?.checks.recordFault(until: now + UInt64(max(0, fault.lasts)) * 1_000_000)
-        record(.faultBegan, processIndices[0], value: UInt64(fault.number)) { fault.description(nodes: plan.nodes) }
+        record(.faultBegan, processIndices[0], value: UInt64(fault.number), description)
         if fault.lasts > 0 { eventQueue.schedule(.faultEnds(position), at: now + UInt64(fault.lasts) * 1_000_000) }
         recordDisturbance(fault, faultEngine[position])
         if fault.disturbsClock { for index in processIndices { markClockWrong(of: index) } }

@@ -91,7 +91,7 @@ extension World {
         let others = nodes.indices.filter { $0 != node.processIndex }
         let end = time.map { now + UInt64(max(0, $0.rawValue)) } ?? .max
         node.isIsolated = true
-        record(.log, node.processIndex) { "\(node.label) is isolated: \(way)" }
+        markLastingFault(of: node, "is isolated: \(way)")
         checks.recordDisturbance(of: [node.processIndex], at: now)
         switch way {
         case .poweredOff:
@@ -141,7 +141,7 @@ extension World {
         manualBlocks.removeAll { processIndices.contains($0.from) || processIndices.contains($0.to) }
         updatePaths()
         for node in lost {
-            record(.log, node.processIndex) { "\(node.label) is reconnected" }
+            markRepair(of: node)
             (node.isIsolated, node.downHoldCount) = (false, 0)
             node.disk.faults.capacityBytes = nil
             start(node)

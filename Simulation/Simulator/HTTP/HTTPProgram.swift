@@ -46,6 +46,7 @@ class HTTPProgram: HTTPProcess {
 
     /// Ends the process without any cleanup, and starts another one. Its claim stays for some time.
     func crash(blockingFor time: Nanoseconds) {
+        world.markFault(of: self, "exits without cleanup")
         block(for: time)
         stopWork()
         stop()

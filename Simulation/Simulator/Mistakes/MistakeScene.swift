@@ -129,6 +129,7 @@ final class MistakeScene {
     // MARK: Steps
 
     private func perform(_ kind: MistakePlan.Step.Kind, on node: SimulatedNode) {
+        if kind != .wipe { world.markFault(of: node, "suffers the step \(kind)") }
         switch kind {
         case .rollBack:
             tell("the operator rolls the disk of \(node.label) back")

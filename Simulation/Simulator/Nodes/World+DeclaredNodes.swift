@@ -94,6 +94,7 @@ extension World {
             if node.declared.list != own { declare(own, on: node) }
             // The founders may have had a newer program than a machine that has not restarted since.
             if plan.upgrade != nil, node.isUp, !isMember(node), node.knownLevel < checks.claims.level {
+                markFault(of: node, "restarts for an upgrade")
                 crash(node, losingPower: false)
                 start(node)
             }
@@ -141,7 +142,7 @@ extension World {
 
     /// Stops a node, and gives it an empty disk.
     package func loseDisk(of node: SimulatedNode) {
-        record(.log, node.processIndex) { "\(node.label) loses its disk" }
+        markFault(of: node, "loses its disk")
         crash(node, losingPower: true)
         forgetDirectory(of: node)
         node.disk.wipe()

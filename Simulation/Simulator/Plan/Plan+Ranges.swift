@@ -10,6 +10,7 @@ extension Plan {
 
     /// Why the plan cannot be run, or nil if it can.
     package var validationError: String? {
+        guard scenario == nil else { return "a scenario needs a file of its own; see simulate scenario --help" }
         if let message = RangeCheck("nodes", nodes, 1...7).message { return message }
         if let message = rangeChecks.firstError ?? intervalChecks.lazy.compactMap(\.message).first {
             return message

@@ -64,6 +64,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var lasting: LastingPlan?
     /// The mistakes of an operator, instead of the other clients and checks. Nil means none.
     package var mistakes: MistakePlan?
+    /// The scenario whose clients and faults replace all others. Nil in a random run.
+    package var scenario: Scenario?
     /// The processor time of nodes. Nil means that their work takes no time.
     package var processor: ProcessorPlan?
     /// The commands of operators that change members or the leader, in order of time.

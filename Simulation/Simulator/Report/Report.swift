@@ -32,6 +32,8 @@ package struct Report: Sendable {
     package var statistics = RunStatistics()
     /// What happened to the clients of a ``FailoverPlan`` at the start, and after each fault.
     package var failovers: [FailoverFigures] = []
+    /// What happened in a scenario. Nil in any other run.
+    package var story: ScenarioStory?
     /// Hash of all events.
     package var hash: UInt64 = 0
     /// The coverage marks that were reached.

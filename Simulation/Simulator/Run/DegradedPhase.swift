@@ -60,6 +60,7 @@ struct DegradedPhase {
         let nodes = world.nodes
         guard nodes.count == 5, let leader = nodes.first(where: { $0.isLeading }) else { return nil }
         let others = (1...4).map { nodes[(leader.processIndex + $0) % 5] }
+        world.markLastingFault(of: leader, "reaches only \(others[0].label)")
         world.cut([leader.processIndex], others.dropFirst().map(\.processIndex))
         world.isolate(others[3], .poweredOff)
         return [leader, others[3]]
@@ -73,6 +74,7 @@ struct DegradedPhase {
         let quorum = nodes.count / 2 + 1
         guard nodes.allSatisfy(\.isUp), let leader = nodes.first(where: { $0.isLeading }) else { return nil }
         // Nodes without a connection to the leader may campaign immediately, and get the votes of others like them.
+        world.markFault(of: leader, "loses its connections")
         world.resetConnections(of: leader.processIndex)
         let isSeen = world.run(for: .seconds(1)) { nodes.contains { $0.isCandidate } }
         guard isSeen, let candidate = nodes.first(where: { $0.isCandidate }) else { return nil }

@@ -77,7 +77,7 @@ struct DiskCopyPhase {
 
     /// Starts a node with a copy of a directory, and waits until it has withdrawn from consensus.
     private mutating func start(_ node: SimulatedNode, from image: SimulatedDisk, of incarnation: Incarnation) {
-        world.record(.log, node.processIndex) { "\(node.label) gets a copy of a disk" }
+        world.markFault(of: node, "gets a copy of a disk")
         (node.disk, node.declared.copiedDirectory, node.declared.hasWithdrawn) = (image, incarnation, false)
         world.start(node)
         world.findings.countEvaluation(of: 52)
@@ -87,7 +87,10 @@ struct DiskCopyPhase {
 
     private mutating func restart(_ nodes: [SimulatedNode]) {
         world.checks.recordDisturbance(of: nodes.map(\.processIndex), at: world.now)
-        for node in nodes { world.crash(node, losingPower: random.chance(1, in: 2)) }
+        for node in nodes {
+            world.markFault(of: node, "crashes")
+            world.crash(node, losingPower: random.chance(1, in: 2))
+        }
         world.run(for: random.duration(in: .zero...(.seconds(6))))
         for node in nodes { world.start(node) }
     }

@@ -57,6 +57,7 @@ extension RecoveryPhase {
         let healthy = others.compactMap(\.partitions.worker?.identity.id)
         let losses = others.map(\.counters.lost)
         for _ in 0..<12 where !hasFailed && !others.isEmpty {
+            world.markFault(of: victim, "crashes")
             world.crash(victim)
             world.start(victim)
             world.run(for: .milliseconds(500))

@@ -146,6 +146,7 @@ struct RecoveryPhase {
                 world.run(for: .seconds(12))
                 guard let leader = world.nodes.first(where: { $0.running?.replica.isLeader == true }) else { continue }
                 world.checks.recordDisturbance(of: [leader.processIndex], at: world.now)
+                world.markFault(of: leader, "is paused")
                 world.pause(leader, for: .seconds(2))
             }
             for name in world.nodes.map(\.listing.peerAddress) {

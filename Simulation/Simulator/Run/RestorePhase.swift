@@ -28,6 +28,7 @@ struct RestorePhase {
         var runners = RunnerPlan()
         runners.ttl = random.integer(in: 2_000...8_000)
         let ttl = Nanoseconds.milliseconds(Int64(runners.ttl))
+        for client in world.clients { world.markRepair(of: client) }
         world.cut(world.clients.map(\.processIndex), Array(world.nodes.indices), false)
         for _ in 0..<2 { world.addRunner(runners) }
         // Half of the backups contain claims, and most lack the latest grants.
@@ -75,7 +76,10 @@ struct RestorePhase {
             world.loseDisk(of: world.nodes[list[(first + offset) % list.count]])
         }
         // Clients stay with the former cluster while one of their endpoints belongs to it, even a removed node.
-        for node in world.nodes where !list.contains(node.processIndex) { world.crash(node, losingPower: false) }
+        for node in world.nodes where !list.contains(node.processIndex) {
+            world.markFault(of: node, "is stopped")
+            world.crash(node, losingPower: false)
+        }
         // The command refuses while a node has a leader.
         recovery.expect("a minority still has a leader") { [world] in
             world.nodes.allSatisfy { $0.running?.inPlace { $0.raft.leader == nil } ?? true }
@@ -83,7 +87,7 @@ struct RestorePhase {
         guard !recovery.hasFailed else { return }
         let node = randomNode()
         world.crash(node, losingPower: false)
-        world.record(.log, node.processIndex) { "\(node.label) restores entry \(backup.header.lastIndex)" }
+        world.markFault(of: node, "restores entry \(backup.header.lastIndex)")
         // The operator corrects a clock that is behind.
         let clock = max(
             node.reading(at: world.now).wall, WallTime(backup.header.wallTime.rawValue + age.rawValue.magnitude))
@@ -107,6 +111,7 @@ struct RestorePhase {
         world.run(for: random.duration(in: .zero...(.seconds(15))))
         let node = randomNode()
         world.checks.recordDisturbance(of: [node.processIndex], at: world.now)
+        world.markFault(of: node, "crashes")
         world.crash(node, losingPower: random.chance(1, in: 2))
         node.scheduleRestart(world)
     }

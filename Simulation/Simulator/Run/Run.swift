@@ -49,8 +49,11 @@ package struct Run {
         if let mistakes { mistakes.run() } else { world.startAll() }
         world.failover?.run(in: world, progress: progress)
         if let lasting = plan.lasting { LastingScene(world).run(lasting) }
-        let hasPhases = world.failover == nil && plan.lasting == nil && mistakes == nil
+        let scenario = plan.scenario.map { ScenarioScene($0, world) }
+        scenario?.run()
+        let hasPhases = world.failover == nil && plan.lasting == nil && mistakes == nil && scenario == nil
         var report = report(of: world, stuck: hasPhases ? runPhases(in: world) : [])
+        report.story = scenario?.story
         if mistakes?.isExcused == true { report.statistics.excusedMistakes = 1 }
         if mistakes?.hasCheckedService == true { report.statistics.servedMistakes = 1 }
         world.discardEvents()

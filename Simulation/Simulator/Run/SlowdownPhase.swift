@@ -52,6 +52,7 @@ struct SlowdownPhase {
     private func killLeader() {
         func leader() -> SimulatedNode? { world.nodes.first { $0.running?.inPlace { $0.isLeader } == true } }
         guard world.violations.isEmpty, let killed = leader() else { return }
+        world.markFault(of: killed, "crashes")
         world.crash(killed, losingPower: world.choices.below(2, .plan, 411) == 0)
         let isReplaced = world.run(for: Nanoseconds(Int64(Self.timeLimit))) { leader() != nil }
         require(isReplaced, "has no leader 10 s after the kill of \(killed.label)")
@@ -70,6 +71,7 @@ extension World {
         let (usual, added) = (plan.disk.timeRange, Nanoseconds.milliseconds(Int64(new?.syncTime ?? 0)))
         for node in nodes {
             node.disk.faults.syncTime = (usual.lowerBound + added)...(usual.upperBound + added)
+            if let new { markLastingFault(of: node, "suffers \(new.summary)") } else { markRepair(of: node) }
             node.slowness = (new?.turnDelay ?? 0) * 1_000
         }
         checks.recordDisturbance(of: Array(nodes.indices), at: now)

@@ -150,12 +150,19 @@ final class SimulatedRunner: CoreProcess {
             }
             let time = random.duration(in: .zero...(ttl * 2))
             switch random.below(8) {
-            case 0: return guardian.terminate(world)
+            case 0:
+                world.markFault(of: guardian, "is killed")
+                return guardian.terminate(world)
             case 1:
+                world.markFault(of: self, "is killed")
                 terminate(world)
                 return world.scheduleTurn(guardian)
-            case 2, 3: world.pause(self, for: time)
-            case 4, 5: world.pause(guardian, for: time)
+            case 2, 3:
+                world.markFault(of: self, "is paused")
+                world.pause(self, for: time)
+            case 4, 5:
+                world.markFault(of: guardian, "is paused")
+                world.pause(guardian, for: time)
             case 6: guardian.send(.signal(number: 2), world)
             default: break
             }

@@ -13,6 +13,32 @@ struct TracedState {
     var requests: [SimulatedClient.TracedRequest] = []
 }
 
+/// Faults that a phase or a process adds by itself. They are not in the plan, but the timeline must show them.
+extension World {
+    /// Above the number of any fault in a plan.
+    private static let firstAddedFault: UInt64 = 2_000_000
+
+    /// Marks a fault that is over at once, or whose duration the lane of its process shows.
+    func markFault(of process: SimulatedProcess, _ text: @autoclosure () -> String) {
+        record(.faultBegan, process.processIndex, value: Self.firstAddedFault) { "\(process.label) \(text())" }
+        record(.faultEnded, process.processIndex, value: Self.firstAddedFault)
+    }
+
+    /// Marks a fault that lasts until ``markRepair(of:)``.
+    func markLastingFault(of process: SimulatedProcess, _ text: @autoclosure () -> String) {
+        record(.faultBegan, process.processIndex, value: lastingFaultNumber(process)) { "\(process.label) \(text())" }
+    }
+
+    /// Marks the end of all lasting faults of a process.
+    func markRepair(of process: SimulatedProcess) {
+        record(.faultEnded, process.processIndex, value: lastingFaultNumber(process))
+    }
+
+    private func lastingFaultNumber(_ process: SimulatedProcess) -> UInt64 {
+        Self.firstAddedFault + 1 + UInt64(process.processIndex)
+    }
+}
+
 extension World {
     /// Records changes of a process since its last turn.
     func recordState(of process: SimulatedProcess) {

@@ -43,7 +43,7 @@ extension World {
         for client in clients.dropFirst() where !isBalanced(client) {
             guard choices.below(3, .plan, client.processIndex, 91) == 0 else { continue }
             let node = healthy[Int(choices.below(UInt64(healthy.count), .plan, client.processIndex, 92))]
-            record(.log, client.processIndex) { "\(client.label) reaches only \(node.label)" }
+            markLastingFault(of: client, "reaches only \(node.label)")
             cut([client.processIndex], nodes.indices.filter { $0 != node.processIndex })
         }
     }

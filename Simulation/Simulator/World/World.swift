@@ -129,7 +129,7 @@ package final class World {
         if UInt64(max(0, plan.clocks.ratePartsPerMillion)) > ClaimLedger.maxDriftPPM {
             for index in 0..<plan.nodes + plan.clients { markClockWrong(of: index) }
         }
-        for (position, fault) in plan.faults.enumerated() {
+        for (position, fault) in plan.faults.enumerated() where plan.scenario == nil {
             eventQueue.schedule(.faultBegins(position), at: UInt64(max(0, fault.at)) * 1_000_000)
         }
         schedule(plan.nodeLists)

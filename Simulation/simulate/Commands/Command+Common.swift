@@ -7,6 +7,8 @@ extension Flag {
     /// Duration of the fault phase.
     static let time = Flag.value(
         "time", "TIME", "simulated duration of the fault phase (default: chosen by the profile)")
+    /// Selects one run of a scenario.
+    static let seed = Flag.value("seed", "N", "the seed for a scenario, which chooses its timing (default 1)")
     /// Requests JSON output.
     static let json = Flag.boolean("json", "print JSON instead of text")
     /// Number of child processes.

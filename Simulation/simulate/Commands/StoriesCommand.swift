@@ -38,8 +38,6 @@ extension Subcommand {
     private static func transcript(of events: [TraceEvent]) -> [String] {
         events.filter { $0.kind == .log }.drop { !$0.text.contains("init founds") }.flatMap { event -> [String] in
             var words = event.text.split(separator: " ").map(String.init)
-            // The step of the operator has said that already.
-            if event.text.hasSuffix("loses its disk") { return [] }
             let isOfNode = ["info", "warning", "error", "status"].contains(words.first ?? "")
             if isOfNode, noise.contains(where: words.dropFirst().joined(separator: " ").hasPrefix) { return [] }
             // Cluster IDs are long, and their beginnings differ.

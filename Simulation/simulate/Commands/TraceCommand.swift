@@ -6,7 +6,8 @@ extension Subcommand {
         "trace", parameters: ["FILE|SEED"],
         flags: [
             .value("from", "TIME", "start in simulated time (default: the start of the run)"),
-            .value("to", "TIME", "end in simulated time (default: the end of the run)"), .profile, .time, .timeout,
+            .value("to", "TIME", "end in simulated time (default: the end of the run)"), .seed, .profile, .time,
+            .timeout,
         ] + Flag.plantedBugs,
         summary: "Prints the events of a run: packets, roles, faults, leases.",
         details: """
@@ -20,7 +21,7 @@ extension Subcommand {
         let from = try arguments.time("from", in: 0...Arguments.maxTime) ?? 0
         let to = try arguments.time("to", in: 0...Arguments.maxTime) ?? Arguments.maxTime
         guard from <= to else { throw CommandError("--from is later than --to") }
-        let seen = try RecordedRun(of: try Job(fileOrSeed: arguments).withPlantedBug(from: arguments), arguments)
+        let seen = try RecordedRun(of: try Job(anyRun: arguments).withPlantedBug(from: arguments), arguments)
         let window = UInt64(from) * 1_000_000...UInt64(to) * 1_000_000
         for event in seen.recorder.events where window.contains(event.at) {
             Terminal.printLine(FailureReport.line(event, labels: seen.report.processLabels))
@@ -36,5 +37,6 @@ extension RecordedRun {
     init(of job: Job, _ arguments: Arguments) throws(CommandError) {
         let timeout = try arguments.time("timeout") ?? 120_000
         self = try convertingErrors { try RecordedRun(of: job, by: Supervisor(jobs: 1, timeout: timeout)) }
+        if let obstacle = report.story?.obstacle { throw CommandError(obstacle) }
     }
 }

@@ -8,10 +8,12 @@ enum RunReport {
         guard report.verdict == .passed else {
             let recorder = TraceRecorder()
             let again = Simulation.run(report.plan, recorder: recorder)
-            let lines = FailureReport(again, events: recorder.events, command: command).lines
+            let lines =
+                ScenarioReport.lines(of: report) + FailureReport(again, events: recorder.events, command: command).lines
             return again.hash == report.hash
                 ? lines : lines + ["  NOT DETERMINISTIC: see simulate verify-determinism \(report.plan.seed)"]
         }
+        guard report.story == nil else { return ScenarioReport.lines(of: report) }
         return ["seed \(report.plan.seed) profile \(report.plan.profile.rawValue) PASSED"]
             + ["  simulated   \(seconds(report.statistics.simulatedMilliseconds * 1_000_000))"]
             + (report.statistics.lines + report.failovers.map(\.line)).map { "  " + $0 }

@@ -51,7 +51,9 @@ package struct Job: Codable, Sendable {
     }
 
     /// The job in messages.
-    package var title: String { "seed \(seed) profile \(profile.rawValue)" }
+    package var title: String {
+        plan?.scenario == nil ? "seed \(seed) profile \(profile.rawValue)" : "seed \(seed) of the scenario"
+    }
 
     /// The command that repeats the run.
     package var command: String {
@@ -78,6 +80,8 @@ package struct SeedResult: Codable, Sendable {
     package var statistics = RunStatistics()
     /// The reached coverage marks.
     package var coverage = Coverage()
+    /// What happened in a scenario. Nil in any other run.
+    package var story: ScenarioStory?
     /// Hash of all events.
     package var hash: UInt64 = 0
     /// The report as text, if requested.

@@ -9,18 +9,22 @@ package enum ReplayFile {
         try decode(try TextFile.read(path), name: path)
     }
 
+    /// The format number. Nil if this is no replay file.
+    static func format(of data: Data) -> Int? {
+        struct Header: Decodable { var format: Int? }
+        return try? JSONDecoder().decode(Header.self, from: data).format
+    }
+
     /// Decodes a plan. `name` is used in error messages.
     package static func decode(_ data: Data, name: String) throws(CommandError) -> Plan {
-        struct Header: Decodable { var format: Int? }
-        let decoder = JSONDecoder()
-        guard let header = try? decoder.decode(Header.self, from: data), let format = header.format else {
+        guard let format = format(of: data) else {
             throw CommandError("\(name) is not a replay file: it is not JSON with a format number")
         }
         guard 1...Plan.format ~= format else {
             throw CommandError("\(name) has format \(format), but this program supports formats 1 to \(Plan.format)")
         }
         let plan: Plan
-        do { plan = try decoder.decode(Plan.self, from: data) } catch {
+        do { plan = try JSONDecoder().decode(Plan.self, from: data) } catch {
             throw CommandError("\(name) is invalid: \(describe(error, in: data))")
         }
         if let message = plan.validationError { throw CommandError("\(name) is invalid: \(message)") }

@@ -44,6 +44,7 @@ enum SeedRunner {
         result.violatedAt = report.violations.first?.detectedAt
         result.headline = FailureReport.headline(report)
         result.statistics = report.statistics
+        result.story = report.story
         result.hash = report.hash
         result.coverage = report.coverage
         if result.outcome != .passed, job.plan == nil { result.plan = plan }

@@ -116,7 +116,7 @@ extension Page {
 
         function drawFaults() {
           for (const fault of faults) {
-            if (fault.to < view.from || fault.from > view.to || fault.row >= faultRows) continue;
+            if (fault.to < view.from || fault.from > view.to) continue;
             const from = x(fault.from), to = Math.max(x(fault.to), from + 2);
             const top = faultsTop + fault.row * faultRow + 2;
             pen.globalAlpha = .85;

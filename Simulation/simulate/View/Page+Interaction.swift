@@ -16,7 +16,7 @@ extension Page {
           const covers = (from, to) => from - slack <= time && time <= to + slack;
           for (const fault of faults) {
             const top = faultsTop + fault.row * faultRow;
-            if (py >= top && py < top + faultRow && fault.row < faultRows && covers(fault.from, fault.to)) {
+            if (py >= top && py < top + faultRow && covers(fault.from, fault.to)) {
               lines.push(`fault ${fault.text}`);
             }
           }
@@ -228,7 +228,7 @@ extension Page {
           const byId = id => document.getElementById(id);
           const isFailed = run.verdict !== "passed";
           document.body.classList.toggle("failed", isFailed);
-          byId("verdict").textContent = isFailed ? "FAILED: " + run.verdict : "PASSED";
+          byId("verdict").textContent = (isFailed && run.violation ? "FAILED: " : "") + run.verdict.toUpperCase();
           byId("title").textContent = `seed ${run.seed}, profile ${run.profile}`;
           byId("facts-of-run").textContent = run.size;
           byId("command").textContent = run.command;

@@ -67,7 +67,7 @@ extension Page {
           for (const place of struck) lanes[place].faults.push(fault);
           return fault;
         });
-        const faultRows = Math.min(faultEnds.length, 6);
+        const faultRows = faultEnds.length;
 
         // Vertical positions.
         const faultsTop = axis;

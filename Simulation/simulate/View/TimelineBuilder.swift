@@ -5,11 +5,12 @@ package import Simulator
 package struct TimelineBuilder {
     private var timeline: Timeline
     private let plan: Plan
+    private let story: ScenarioStory?
     private var upSince: [Int?]
     private var roleSince: [(at: Int, role: Int, term: Int)?]
     private var open: [Holding] = []
     private var textIndices: [String: Int] = [:]
-    private var faultIndices: [Int: Int] = [:]
+    private var faultIndices: [Int: [Int]] = [:]
 
     /// Further processes are not shown.
     private static let maxLanes = 64
@@ -44,6 +45,7 @@ package struct TimelineBuilder {
 
     private init(report: Report, outcome: Outcome, events: [TraceEvent], command: String) {
         plan = report.plan
+        story = report.story
         let lanes = report.processLabels.prefix(Self.maxLanes)
         let processes = lanes.count
         let last = max(
@@ -57,7 +59,7 @@ package struct TimelineBuilder {
         timeline = Timeline(
             seed: "\(plan.seed)", profile: plan.profile.rawValue, verdict: outcome.rawValue,
             hash: Self.hashText(report), command: command,
-            size: Self.size(report), report: lines,
+            size: Self.size(report, faultCount: events.count { $0.kind == .faultBegan }), report: lines,
             violation: FailureReport.headline(report),
             violationAt: report.violations.first.map { Int($0.detectedAt / 1_000) },
             end: Int(last / 1_000), lanes: Array(lanes),
@@ -69,14 +71,18 @@ package struct TimelineBuilder {
             timeline.facts = contradiction.map { String($0.drop { $0 == " " }) }
         }
         timeline.violationLanes = FailureReport(report, events: [], command: "").involvedProcesses
+        guard let story else { return }
+        timeline.profile = "scenario"
+        timeline.report = ScenarioReport.lines(of: report) + (outcome == .passed ? [] : lines)
+        if outcome == .passed, !story.breachedAssumptions.isEmpty { timeline.verdict = "beyond the guarantees" }
     }
 
-    private static func size(_ report: Report) -> String {
+    private static func size(_ report: Report, faultCount: Int) -> String {
         let statistics = report.statistics
         return [
             formatCount(report.plan.nodes, "node"), formatCount(report.plan.clients, "client"),
             "\(seconds(statistics.simulatedMilliseconds * 1_000_000)) of true time",
-            formatCount(statistics.faults, "fault"),
+            formatCount(faultCount, "fault"),
             formatCount(statistics.packets, "packet"),
         ].joined(separator: ", ")
     }
@@ -90,7 +96,7 @@ package struct TimelineBuilder {
         switch event.kind {
         case .faultBegan: faultBegan(value, at: at, lane: lane, text: event.text)
         case .faultEnded:
-            if let position = faultIndices.removeValue(forKey: value) { timeline.faults[position][2] = at }
+            for position in faultIndices.removeValue(forKey: value) ?? [] { timeline.faults[position][2] = at }
         case .violated: break
         case _ where !hasLane(lane): break
         case .started: upSince[lane] = at
@@ -160,8 +166,11 @@ package struct TimelineBuilder {
     private mutating func faultBegan(_ number: Int, at: Int, lane: Int, text: String) {
         var lanes = [lane]
         var group = "faults"
-        if let fault = plan.faults.first(where: { $0.number == number }) {
-            if case .processIndices(let processIndices) = fault.target { lanes = processIndices }
+        if let position = plan.faults.firstIndex(where: { $0.number == number }) {
+            let fault = plan.faults[position]
+            if case .processIndices(let processIndices) = fault.target {
+                lanes = story?.targets[position] ?? processIndices
+            }
             group = fault.kind.category
         }
         let groupIndex: Int
@@ -171,7 +180,7 @@ package struct TimelineBuilder {
             groupIndex = timeline.groups.count
             timeline.groups.append(group)
         }
-        faultIndices[number] = timeline.faults.count
+        faultIndices[number, default: []].append(timeline.faults.count)
         timeline.faults.append([number, at, timeline.end, textIndex(of: text), groupIndex] + lanes.filter(hasLane))
     }
 

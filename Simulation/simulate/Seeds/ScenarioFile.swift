@@ -1,0 +1,47 @@
+import CommandLineToolkit
+import Foundation
+import LeaseholdBase
+import Simulator
+
+/// A scenario, and the file that it was read from.
+struct ScenarioFile {
+    private let path: String
+    private let scenario: Scenario
+
+    init(path: String) throws(CommandError) {
+        self.path = path
+        let bytes = Array(try TextFile.read(path))
+        let json: JSON
+        do throws(JSON.SyntaxError) { json = try JSON(parsing: bytes[...]) } catch {
+            let line = 1 + bytes.prefix(error.offset).count { $0 == UInt8(ascii: "\n") }
+            throw CommandError("\(path), line \(line): \(error)")
+        }
+        do throws(Scenario.Mistakes) { scenario = try Scenario(json) } catch {
+            let list = error.messages.flatMap { wrapped(printable($0), indent: "  ", maxLines: 8) }
+            let heading = "\(path) has \(formatCount(error.messages.count, "mistake")):"
+            throw CommandError(([heading] + list).joined(separator: "\n"))
+        }
+    }
+
+    func job(seed: UInt64) -> Job {
+        var job = Job(plan: Plan(scenario, seed: seed))
+        job.replayCommand = "simulate scenario \(shellQuoted(path)) --seed \(seed)"
+        return job
+    }
+}
+
+extension Job {
+    /// Creates the job for a scenario, a replay file or a seed. Only a replay file has a format number.
+    init(anyRun arguments: Arguments) throws(CommandError) {
+        let word = arguments.positionals[0]
+        guard UInt64(word) == nil, let data = try? TextFile.read(word), ReplayFile.format(of: data) == nil else {
+            guard arguments.text("seed") == nil else { throw CommandError("--seed needs the file of a scenario") }
+            try self.init(fileOrSeed: arguments)
+            return
+        }
+        for flag in ["profile", "time"] where arguments.text(flag) != nil {
+            throw CommandError("--\(flag) does not apply to a scenario")
+        }
+        self = try ScenarioFile(path: word).job(seed: try simulate.seed(arguments.text("seed") ?? "1"))
+    }
+}

@@ -1,0 +1,65 @@
+import Foundation
+import LeaseholdBase
+import Simulator
+import TestSupport
+import XCTest
+import simulate
+
+final class ScenarioTests: XCTestCase {
+    private func scenario(_ text: String) throws -> Scenario { try Scenario(JSON(parsing: Array(text.utf8)[...])) }
+
+    private func run(_ faults: String, duration: String = "3s", recorder: TraceRecorder? = nil) throws -> Report {
+        let text = #"{"clients": [{"ttl": "1s"}], "duration": "\#(duration)", "faults": [\#(faults)]}"#
+        return Run(Plan(try scenario(text), seed: 1)).run(recorder: recorder)
+    }
+
+    func testAllMistakesAreReportedWithTheirPlacesAndTheValidValues() {
+        let text = #"""
+            {"nodes": 9, "duration": "5s", "clients": [{"name": "leader", "tll": "5s"}], "faults": [
+                {"at": 3, "hung-disk": "holder"}, {"at": "6s", "split": "leader"}, {"at": "3s", "slow-disk": "node 1"}]}
+            """#
+        XCTAssertThrowsError(try scenario(text)) { error in
+            let messages = (error as? Scenario.Mistakes)?.messages ?? []
+            XCTAssertEqual(
+                messages.map { $0.prefix { $0 != " " } },
+                [
+                    "nodes", "clients[0].tll", "clients[0].name", "faults[0].at", "faults[0].hung-disk", "faults[1]",
+                    "faults[1].at", "faults[2].takes",
+                ])
+            assertContains(messages.joined(), #"one of "leader", "follower", "node 1""#)
+        }
+    }
+
+    func testOnlyTheWrittenFaultHappensAndAnOutageIsNoFailure() throws {
+        let recorder = TraceRecorder()
+        let report = try run(#"{"at": "2s", "crash": ["follower", "follower"]}"#, duration: "5s", recorder: recorder)
+        XCTAssertEqual(recorder.events.filter { $0.kind == .faultBegan }.map(\.at), [2_000_000_000])
+        XCTAssertEqual(report.story?.targets.map(\.count), [2])
+        XCTAssertEqual(report.verdict, .passed)
+        assertContains(ScenarioReport.lines(of: report).joined(), "outage: ")
+        assertContains(2_000...3_000, report.story?.leases.first?.timeWithoutHolder ?? 0)
+    }
+
+    func testFaultWithoutATargetIsNotDropped() throws {
+        let report = try run(#"{"at": "2s", "crash": "nodes"}, {"at": "2.5s", "pause": "leader"}"#)
+        assertContains(report.story?.obstacle ?? "", "faults[1] cannot begin at 2.5 s")
+        XCTAssertFalse(ScenarioReport.lines(of: report).joined().contains("PASSED"))
+    }
+
+    func testCrashedClientReturnsAndHoldsAgain() throws {
+        let report = try run(#"{"at": "2s", "until": "2.2s", "crash": "holder"}"#, duration: "4s")
+        XCTAssertEqual(report.story?.lines.count { $0.text.hasPrefix("client 1 holds") }, 2)
+    }
+
+    func testPagesShowTheStoredStory() throws {
+        let top = URL(fileURLWithPath: #filePath).appendingPathComponent("../../..").standardized
+        func read(_ path: String) throws -> String {
+            try String(contentsOf: top.appending(path: path), encoding: .utf8)
+        }
+        let story = try read("Simulation/Scenarios/paused-holder.txt")
+        let guide = try read("Simulation/Scenarios/README.md")
+        assertContains(guide, try read("Simulation/Scenarios/paused-holder.json"))
+        assertContains(guide, story)
+        assertContains(story, try XCTUnwrap(read("README.md").components(separatedBy: "…\n").dropFirst().first))
+    }
+}

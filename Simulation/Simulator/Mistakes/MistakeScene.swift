@@ -129,7 +129,7 @@ final class MistakeScene {
     // MARK: Steps
 
     private func perform(_ kind: MistakePlan.Step.Kind, on node: SimulatedNode) {
-        if kind != .wipe { world.markFault(of: node, "suffers the step \(kind)") }
+        if kind != .wipe { world.markFault(of: node, "is changed by the operator: \(kind)") }
         switch kind {
         case .rollBack:
             tell("the operator rolls the disk of \(node.label) back")

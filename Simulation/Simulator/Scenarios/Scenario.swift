@@ -39,6 +39,8 @@ package struct Scenario: Codable, Hashable, Sendable {
             }
         }
 
+        var stopsProcess: Bool { [.crash, .restart, .pause, .lostDisk].contains(self) }
+
         var appliesToClients: Bool { ![.restart, .slowDisk, .hungDisk, .fullDisk, .lostDisk].contains(self) }
     }
 

@@ -1,4 +1,5 @@
 import LeaseholdBase
+import LeaseholdJournal
 import LeaseholdReplica
 import Raft
 
@@ -15,6 +16,7 @@ final class ScenarioScene {
     private var clients: [ScenarioClient] = []
     /// The term in which each node leads, as last told.
     private var leaderTerms: [Term?]
+    private var hasFullDisk: [Bool]
     private var lastCommit = (index: LogIndex.zero, at: 0)
     private var isInOutage = false
     /// The nodes that have lost their data, and do not vote again yet.
@@ -24,6 +26,7 @@ final class ScenarioScene {
         self.scenario = scenario
         self.world = world
         leaderTerms = world.nodes.map { _ in nil }
+        hasFullDisk = world.nodes.map { _ in false }
         story.targets = scenario.steps.map { _ in [] }
         for plan in scenario.clients {
             let client = ScenarioClient(plan, in: self, world)
@@ -68,6 +71,7 @@ final class ScenarioScene {
         while now < end, isRunning {
             let interval = min(Self.sampleInterval, end - now)
             world.run(for: .milliseconds(Int64(interval)))
+            observeDisks()
             observeNodes()
             observeCommits()
             if now > Scenario.setupTime { observeLeases(for: interval) }
@@ -82,7 +86,8 @@ final class ScenarioScene {
 
     private func beginFault(_ position: Int) throws(Obstacle) {
         let step = scenario.steps[position]
-        let targets = try find(step.targets, besides: [])
+        let namedOthers = try find(step.others.filter { $0 != .follower }, besides: [])
+        let targets = try find(step.targets, besides: namedOthers)
         let others = try find(step.others, besides: targets).filter { !targets.contains($0) }
         let isOfNetwork = ["partitions", "packets"].contains(step.kind.faultKind.category)
         let lacksOtherSide = step.others.isEmpty ? targets.count == world.processes.count : others.isEmpty
@@ -102,18 +107,24 @@ final class ScenarioScene {
         }
         guard let until = step.until else { return }
         world.schedule(after: .milliseconds(Int64(until - step.at))) { [unowned self] in
-            tell(end, isFault: true)
-            for client in affectedClients where step.kind == .crash { client.restart(world) }
+            let alike = targets.flatMap(activeFaults).first { scenario.steps[$0].kind == step.kind }
+            tell(end + (alike.map { ", but faults[\($0)] still applies" } ?? ""), isFault: true)
+            for client in affectedClients {
+                if step.kind == .crash { client.restart(world) } else { client.traceValidity(world) }
+            }
         }
     }
 
     /// Throws if an earlier fault would hide this one, or would end it early.
     private func checkIsUnaffected(_ process: SimulatedProcess, by kind: Scenario.Kind) throws(Obstacle) {
-        if !process.isUp, [.crash, .restart, .pause].contains(kind) {
+        if !process.isUp, kind.stopsProcess {
             throw Obstacle(reason: "\(process.label) is not running")
         }
-        for earlier in activeFaults(of: process.processIndex) where scenario.steps[earlier].kind == kind {
-            throw Obstacle(reason: "\(process.label) still has that fault from faults[\(earlier)]")
+        for earlier in activeFaults(of: process.processIndex) {
+            let other = scenario.steps[earlier].kind
+            guard other == kind || (other.stopsProcess && kind.stopsProcess) else { continue }
+            throw Obstacle(
+                reason: "\(process.label) still has the \(other.rawValue) of faults[\(earlier)]; end that first")
         }
     }
 
@@ -220,8 +231,20 @@ final class ScenarioScene {
         }
     }
 
+    /// A journal notices a full disk only when it allocates its next segment.
+    private func observeDisks() {
+        for node in world.nodes {
+            guard let isFull = node.running?.inPlace({ $0.journal.isOutOfSpace }),
+                exchange(&hasFullDisk[node.processIndex], with: isFull) != isFull
+            else { continue }
+            tell(
+                "\(node.label) \(isFull ? "notices its full disk, and keeps its reserve for renewals" : "finds space")")
+        }
+    }
+
     private func observeCommits() {
-        let isIdle = world.checks.claims.activeClaimCount == 0
+        let hasHealthyClient = clients.contains { activeFaults(of: $0.processIndex).isEmpty }
+        let isIdle = leader != nil && !hasHealthyClient && world.checks.claims.activeClaimCount == 0
         if world.checks.committedIndex > lastCommit.index || isIdle {
             if isInOutage { tell("the outage ends after \(roundedSeconds(now - lastCommit.at))") }
             isInOutage = false

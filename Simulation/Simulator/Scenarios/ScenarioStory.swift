@@ -53,7 +53,7 @@ extension Scenario.Step {
         case .restart: ("the operator stops \(who)", "the operator starts \(who) again")
         case .pause: ("a pause freezes \(who)", "the pause of \(who) ends")
         case .slowDisk:
-            ("each disk operation of \(who) takes \(strength) ms", "disk operations of \(who) are fast again")
+            ("each disk operation of \(who) takes \(strength) ms", "new disk operations of \(who) are fast again")
         case .hungDisk: ("disk operations of \(who) hang", "disk operations of \(who) continue")
         case .fullDisk: ("no disk space is left on \(who)", "there is disk space on \(who) again")
         case .lostDisk: ("the data of \(who) is lost", "the operator starts \(who) without data")

@@ -95,9 +95,9 @@ extension World {
 
     private func connect(_ dialer: SimulatedProcess, _ server: SimulatedProcess, _ flow: FlowControl) -> Int {
         let link = network.links.count
-        let isStream =
-            plan.slowdown != nil || plan.lasting != nil || plan.scenario != nil
-            || (plan.watching != nil || plan.http != nil) && dialer.processIndex >= nodes.count
+        let hasOnlyStreams = plan.slowdown != nil || plan.lasting != nil || plan.scenario != nil
+        let hasClientStreams = plan.watching != nil || plan.http != nil
+        let isStream = hasOnlyStreams || (hasClientStreams && dialer.processIndex >= nodes.count)
         network.links.append(SimulatedLink(isStream: isStream, sides: []))
         let accepted = network.attach(process: server.processIndex, link: link, side: 1)
         let dialed = network.attach(process: dialer.processIndex, link: link, side: 0)

@@ -29,7 +29,9 @@ extension Subcommand {
         }
         guard arguments.text("seed") == nil else { throw CommandError("give either --seed or --seeds, not both") }
         let worst = try findWorstCase(of: file, among: try seeds(range), supervisor)
-        return try tellStory(of: worst, supervisor)
+        let status = try tellStory(of: file.job(seed: worst.seed), supervisor)
+        // A run that has timed out may pass when it is repeated alone.
+        return status == 0 ? worst.outcome.exitCode : status
     }
 
     private static func tellStory(of job: Job, _ supervisor: Supervisor) throws(CommandError) -> Int32 {
@@ -48,10 +50,10 @@ extension Subcommand {
         return result.outcome.exitCode
     }
 
-    /// Runs all seeds, prints their figures, and returns the job of the worst.
+    /// Runs all seeds, prints their figures, and returns the worst run.
     private static func findWorstCase(
         of file: ScenarioFile, among seeds: ClosedRange<UInt64>, _ supervisor: Supervisor
-    ) throws(CommandError) -> Job {
+    ) throws(CommandError) -> ScenarioRun {
         guard seeds.upperBound - seeds.lowerBound < 1_000_000 else {
             throw CommandError("--seeds takes a million at most")
         }
@@ -79,7 +81,7 @@ extension Subcommand {
         }
         let job = file.job(seed: worst.seed)
         Terminal.printLine("The worst case is seed \(worst.seed): \(job.command)\n")
-        return job
+        return worst
     }
 }
 
@@ -93,6 +95,7 @@ private struct ScenarioRun {
 
     init(seed: UInt64, _ ending: JobResult) {
         self.seed = seed
+        if case .timedOut = ending { outcome = .timeout }
         guard case .answered(let result) = ending, let story = result.story else { return }
         outcome = result.outcome
         hasObstacle = story.obstacle != nil

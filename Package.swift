@@ -126,7 +126,8 @@ let impure: [Target] = [
     .target(
         name: "LeaseholdTesting",
         dependencies: [
-            "LeaseholdBase", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdSystem", "Leasehold",
+            "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdSystem",
+            "Leasehold",
         ], swiftSettings: strict + returnsSpans),
     .target(name: "CommandLineToolkit", dependencies: ["LeaseholdBase"], swiftSettings: strict),
     .executableTarget(
@@ -230,7 +231,9 @@ let tests: [Target] = [
         dependencies: everyPureTarget + ["LeaseholdSystem", "LeaseholdServer", "Leasehold", "DiskSimulator"],
         swiftSettings: forTests),
     .testTarget(
-        name: "LeaseholdTestingTests", dependencies: ["Leasehold", "LeaseholdTesting"], swiftSettings: forTests),
+        name: "LeaseholdTestingTests",
+        dependencies: ["LeaseholdBase", "LeaseholdSystem", "Leasehold", "LeaseholdTesting"],
+        swiftSettings: forTests),
     .testTarget(
         name: "SimulatorTests", dependencies: everyPureTarget + ["DiskSimulator", "Simulator", "TestSupport"],
         swiftSettings: forTests + unoptimizedInRelease),

@@ -19,6 +19,9 @@ internal import LeaseholdSystem
 /// The time stands still between calls of ``advance(by:)``. A call that waits, for example for a lease that another
 /// client holds, returns only when the test advances the time far enough.
 ///
+/// To inject a fault, call ``changeLeader(electionTime:)``, ``beginOutage()``, ``isolate(_:)``,
+/// ``loseNextReply(to:thenIsolateFor:)`` or ``delayReplies(to:by:)``.
+///
 /// If a test forgets to advance the time, the cluster advances it, so that the test does not hang. This happens
 ///
 /// - after one second if the test only waits for a client,
@@ -26,7 +29,7 @@ internal import LeaseholdSystem
 /// - after five seconds if it does neither, and
 /// - after one minute if its calls keep changing the cluster.
 public final class InMemoryCluster: Sendable {
-    private let state: Monitor<InMemoryClusterState>
+    let state: Monitor<InMemoryClusterState>
     private let startsWatchdog: Bool
 
     /// Creates a cluster without leases.
@@ -61,6 +64,27 @@ public final class InMemoryCluster: Sendable {
         return LeaseClient(configuration: configuration, eventHandlers: eventHandlers, in: environment)
     }
 
+    /// A clock that follows ``advance(by:)``. Pass it to the code under test in place of `ContinuousClock`.
+    public var clock: Clock {
+        if startsWatchdog { StuckTestWatchdog.start(for: state) }
+        return Clock(state: state)
+    }
+
+    /// Sets the date and the time of day in UTC, which decide the occurrences of jobs.
+    ///
+    /// A new cluster starts in the first seconds of 2026-01-01, and its date follows ``advance(by:)``. Setting the date
+    /// lets no time pass, so no lease expires and no sleep ends.
+    /// - Precondition: The date and the time exist, and the year is from 1970 to 2200.
+    public func setDate(year: Int, month: Int, day: Int, hour: Int = 0, minute: Int = 0) {
+        precondition((1970...2200).contains(year), "the year must be from 1970 to 2200")
+        precondition((0..<24).contains(hour) && (0..<60).contains(minute), "the time must be from 00:00 to 23:59")
+        let unixDay = CalendarTime.unixDay(year: year, month: month, day: day)
+        let normalized = CalendarTime(unixDay: unixDay)
+        precondition(normalized.month == month && normalized.day == day, "the date must exist in the calendar")
+        let minutes = (unixDay * 24 + hour) * 60 + minute
+        state.withLock { $0.date = WallTime.zero + .seconds(Int64(minutes) * 60) }
+    }
+
     /// The time on the cluster's clock.
     var now: Duration { .nanoseconds(state.withLock { $0.now.rawValue }) }
 
@@ -85,6 +109,21 @@ public final class InMemoryCluster: Sendable {
         }
     }
 
+    /// Runs a body, and keeps advancing the time until the body returns. Timeouts, retries and sleeps on ``clock``
+    /// then take almost no real time.
+    ///
+    /// The time also advances while the body computes, so the total differs between runs. Use ``advance(by:)`` to
+    /// test what holds at an exact time.
+    public func withAdvancingTime<Result>(
+        _ body: nonisolated(nonsending) () async throws -> Result
+    ) async rethrows -> Result {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { while !Task.isCancelled { await self.advance(by: Duration.milliseconds(100)) } }
+            defer { group.cancelAll() }
+            return try await body()
+        }
+    }
+
     private func advance(by time: Nanoseconds) {
         let end = state.withLock { state in
             state.recordActivity()
@@ -94,6 +133,7 @@ public final class InMemoryCluster: Sendable {
         var hasArrived = false
         while !hasArrived {
             hasArrived = state.wait { state in state.isIdle ? !state.step(upTo: end) : nil }
+            state.wakeSleepingTasks()
         }
         state.wait { state in state.isIdle ? () : nil }
         state.withLock { state in
@@ -114,9 +154,45 @@ public final class InMemoryCluster: Sendable {
         state.withLockAndNotify { $0.reconnect(environment.client) }
     }
 
+    /// Replaces the leader. All connections close, and the cluster is unavailable until the test has advanced the time
+    /// by `electionTime`. Leases, queues and records survive, as in any outage: see ``beginOutage()``.
+    public func changeLeader(electionTime: Duration = .seconds(1)) {
+        state.withLockAndNotify { $0.beginOutage(until: $0.now + Nanoseconds(electionTime)) }
+    }
+
+    /// Makes the cluster unavailable until ``endOutage()``. All connections close, and new connections fail.
+    ///
+    /// As on a real cluster without a leader, the log clock stands still, so the cluster expires no lease. The clocks
+    /// of the clients keep running, so a holder loses its lease if the outage lasts beyond the lease's deadline.
+    public func beginOutage() { state.withLockAndNotify { $0.beginOutage(until: .never) } }
+
+    /// Makes the cluster available again. Clients reconnect after their backoff, when the test advances the time.
+    public func endOutage() { state.withLockAndNotify { $0.endOutage() } }
+
+    /// Lets the cluster execute the next write of a client, but drops the reply and closes the connection.
+    ///
+    /// A write is a request that changes the cluster, such as an acquire, a release or a save. Renewals do not count.
+    /// - Parameters:
+    ///   - client: The client that misses the reply.
+    ///   - time: How long the client stays isolated after the write. If the call's timeout is longer, the client
+    ///     retries and gets the original result. Otherwise the call throws `.unknown`.
+    public func loseNextReply(to client: LeaseClient, thenIsolateFor time: Duration = .zero) {
+        guard let environment = client.environment as? InMemoryEnvironment else { return }
+        state.withLockAndNotify { $0.loseNextReply(to: environment.client, thenIsolateFor: Nanoseconds(time)) }
+    }
+
+    /// Delays everything that the cluster sends to a client. The client's requests still take effect at once.
+    ///
+    /// The delay also applies to replies in flight, and zero ends the fault. As on a real network, a client closes a
+    /// connection that stays silent for too long.
+    public func delayReplies(to client: LeaseClient, by delay: Duration) {
+        guard let environment = client.environment as? InMemoryEnvironment else { return }
+        state.withLockAndNotify { $0.delayReplies(to: environment.client, by: Nanoseconds(delay)) }
+    }
+
     /// Revokes a lease immediately, as an administrator can. Others can get it at once. Its holder learns of the loss
     /// with the next renewal, when the test has advanced the time.
-    /// - Throws: `.refused(.ended)` if the tenure has already ended.
+    /// - Throws: `.refused(.ended)` if the tenure has already ended; `.notDone` during an outage.
     public func revoke(_ lease: Lease) async throws {
         let client = client(holder: "test")
         let result: Result<Duration, any Error>
@@ -140,6 +216,7 @@ private final class InMemoryEnvironment: ClientEnvironment {
     }
 
     var now: MonotonicTime { state.withLock { $0.now } }
+    var date: WallTime { state.withLock { $0.date } }
     func attach(_ wakeUp: WakeUp) { state.withLockAndNotify { $0.attach(client, wakeUp) } }
     func dial(_ address: String) -> ConnectionID? {
         address == InMemoryClusterState.address ? state.withLockAndNotify { $0.dial(client) } : nil

@@ -1,8 +1,10 @@
+internal import LeaseModel
 internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdReplica
 internal import LeaseholdSystem
+internal import LeaseholdWire
 
 /// A cluster of one node, the simulated network to its clients, and their common clock.
 ///
@@ -18,10 +20,27 @@ struct InMemoryClusterState: @unchecked Sendable {
         var connections: [ConnectionID] = []
         /// When the client is woken without an event; nil while it is working.
         var waitsUntil: MonotonicTime?
-        var isIsolated = false
+        /// When the client's isolation ends by itself; nil if the client is not isolated.
+        var isolationEnd: MonotonicTime?
+        /// If set, the reply to the next write is lost, and the client is isolated for this time.
+        var isolationAfterNextWrite: Nanoseconds?
+        var replyDelay = Nanoseconds.zero
+        /// What the node has sent and the client has not received yet, the oldest first.
+        var inFlight: [(event: EnvironmentEvent, connection: ConnectionID, sentAt: MonotonicTime)] = []
+
+        var isIsolated: Bool { isolationEnd != nil }
+        var nextArrival: MonotonicTime { inFlight.first.map { $0.sentAt + replyDelay } ?? .never }
+        var nextDeadline: MonotonicTime { min(waitsUntil ?? .never, isolationEnd ?? .never, nextArrival) }
     }
 
     private(set) var now = MonotonicTime(1_000_000_000)
+    /// The wall clock of the node and all clients. It starts at 2026-01-01 00:00:01 UTC.
+    var date = WallTime.zero + .seconds(1_767_225_601)
+    var sleeps = SleepQueue()
+    /// When the outage ends by itself; nil while the cluster is available.
+    private var outageEnd: MonotonicTime?
+    /// The total length of all outages. The node's clock lags by this time, so its log clock skips them.
+    private var downtime = Nanoseconds.zero
     private var replica: Replica
     private var disk = InMemoryDisk()
     private var clients: [Client] = []
@@ -66,18 +85,22 @@ struct InMemoryClusterState: @unchecked Sendable {
         configuration.watchFrameInterval = .zero
         configuration.eventLogBytes = 1 << 20
         replica = try Replica.open(
-            configuration, disk: &disk, seed: 1, now: TimeReading(monotonic: now, wall: WallTime(now.rawValue)))
+            configuration, disk: &disk, seed: 1, now: TimeReading(monotonic: now, wall: date))
         replica.initializeAlone(now: reading)
         while !(replica.isLeader && replica.appliedIndex >= LogIndex(2)) { advance(to: replica.deadline) }
     }
 
     // MARK: Time
 
-    private var reading: TimeReading { TimeReading(monotonic: now, wall: WallTime(now.rawValue)) }
+    private var reading: TimeReading { TimeReading(monotonic: now - downtime, wall: date) }
 
     private var nextDeadline: MonotonicTime {
-        clients.reduce(replica.deadline) { min($0, $1.waitsUntil ?? .never) }
+        let nodeDeadline = outageEnd ?? (replica.deadline + downtime)
+        return clients.reduce(min(nodeDeadline, sleeps.nextDeadline)) { min($0, $1.nextDeadline) }
     }
+
+    /// Whether the thread of any client is still running.
+    var hasRunningClients: Bool { clients.contains { $0.wakeUp != nil } }
 
     /// Whether all clients have handled their events, and wait.
     var isIdle: Bool { clients.allSatisfy { $0.waitsUntil != nil || $0.wakeUp == nil } }
@@ -121,9 +144,17 @@ struct InMemoryClusterState: @unchecked Sendable {
     }
 
     private mutating func advance(to time: MonotonicTime) {
-        now = max(now, time)
-        runReplica()
+        let elapsed: Nanoseconds = max(now, time) - now
+        now = now + elapsed
+        date = date + elapsed
+        if let end = outageEnd {
+            downtime = downtime + elapsed
+            if end <= now { outageEnd = nil }
+        }
+        if outageEnd == nil { runReplica() }
         for client in clients.indices {
+            if let end = clients[client].isolationEnd, end <= now { endIsolation(of: client) }
+            deliverArrivals(to: client)
             if let time = clients[client].waitsUntil, time <= now { wake(client) }
         }
     }
@@ -162,7 +193,21 @@ struct InMemoryClusterState: @unchecked Sendable {
 
     // MARK: Network
 
-    mutating func dial(_ client: Int) -> ConnectionID {
+    /// Sends an event from the node to a client. The event arrives after the client's reply delay.
+    private mutating func transmit(_ event: EnvironmentEvent, over connection: ConnectionID, to client: Int) {
+        clients[client].inFlight.append((event, connection, now))
+        deliverArrivals(to: client)
+    }
+
+    private mutating func deliverArrivals(to client: Int) {
+        while clients[client].nextArrival <= now {
+            deliver(clients[client].inFlight.removeFirst().event, to: client)
+        }
+    }
+
+    /// Opens a connection. Returns nil during an outage.
+    mutating func dial(_ client: Int) -> ConnectionID? {
+        guard outageEnd == nil else { return nil }
         let slot = owners.firstIndex { $0 == nil } ?? owners.count
         if slot == owners.count { owners.append(nil) }
         generation += 1
@@ -180,12 +225,37 @@ struct InMemoryClusterState: @unchecked Sendable {
         guard !clients[client].isIsolated, clients[client].connections.contains(connection) else { return }
         var all = unconsumed.removeValue(forKey: connection) ?? []
         all += bytes
+        if let time = clients[client].isolationAfterNextWrite, Self.containsWrite(all) {
+            clients[client].isolationAfterNextWrite = nil
+            isolate(client, until: now + time)
+        }
         let consumed = unsafe replica.received(connection, all.span.bytes, now: reading)
         if consumed < all.count { unconsumed[connection] = Array(all[consumed...]) }
         runReplica()
+        if let end = clients[client].isolationEnd, end <= now { endIsolation(of: client) }
+    }
+
+    /// Whether the frames contain a command other than a renewal.
+    private static func containsWrite(_ frames: [UInt8]) -> Bool {
+        var rest = frames
+        while case .frame(let header, let range, let consumed) = unsafe FrameParser.next(in: rest.span.bytes) {
+            let body = Array(rest[range])
+            rest.removeFirst(consumed)
+            let isRequest = header.kind == .request || header.kind == .forwardableRequest
+            if isRequest, unsafe isWrite(body.span.bytes) { return true }
+        }
+        return false
+    }
+
+    private static func isWrite(_ frameBody: RawSpan) -> Bool {
+        guard let request = try? ClientRequestView(decoding: frameBody), request.operation == .command else {
+            return false
+        }
+        return CommandKind(ofEncoded: request.body) != .renew
     }
 
     mutating func close(_ connection: ConnectionID, of client: Int) {
+        clients[client].inFlight.removeAll { $0.connection == connection }
         removeConnection(connection)
         replica.closed(connection, now: reading)
         runReplica()
@@ -200,17 +270,51 @@ struct InMemoryClusterState: @unchecked Sendable {
         unconsumed[connection] = nil
     }
 
+    // MARK: Faults
+
     /// Drops all messages between a client and the cluster from now on, without telling either side.
-    mutating func isolate(_ client: Int) {
-        clients[client].isIsolated = true
+    mutating func isolate(_ client: Int, until end: MonotonicTime = .never) {
+        clients[client].isolationEnd = end
+        clients[client].inFlight = []
         recordActivity()
     }
 
     /// Closes the old connections of an isolated client. New ones work again.
     mutating func reconnect(_ client: Int) {
         recordActivity()
-        guard clients[client].isIsolated else { return }
-        clients[client].isIsolated = false
+        if clients[client].isIsolated { endIsolation(of: client) }
+    }
+
+    private mutating func endIsolation(of client: Int) {
+        clients[client].isolationEnd = nil
+        closeConnections(of: client)
+    }
+
+    /// Begins an outage, or extends the current one.
+    mutating func beginOutage(until end: MonotonicTime) {
+        recordActivity()
+        outageEnd = max(outageEnd ?? now, end)
+        // An isolated client notices nothing. Its connections are closed when its isolation ends.
+        for client in clients.indices where !clients[client].isIsolated { closeConnections(of: client) }
+    }
+
+    mutating func endOutage() {
+        recordActivity()
+        outageEnd = nil
+    }
+
+    mutating func loseNextReply(to client: Int, thenIsolateFor time: Nanoseconds) {
+        recordActivity()
+        clients[client].isolationAfterNextWrite = time
+    }
+
+    mutating func delayReplies(to client: Int, by delay: Nanoseconds) {
+        recordActivity()
+        clients[client].replyDelay = delay
+        deliverArrivals(to: client)
+    }
+
+    private mutating func closeConnections(of client: Int) {
         for connection in clients[client].connections {
             close(connection, of: client)
             deliver(.closed(connection), to: client)
@@ -253,11 +357,11 @@ struct InMemoryClusterState: @unchecked Sendable {
             guard connection.slot < owners.count, let client = owners[connection.slot], !clients[client].isIsolated,
                 clients[client].connections.contains(connection)
             else { return }
-            deliver(.received(connection, Array(replica.outgoing[range])), to: client)
+            transmit(.received(connection, Array(replica.outgoing[range])), over: connection, to: client)
         case .close(let connection):
             guard connection.slot < owners.count, let client = owners[connection.slot] else { return }
             removeConnection(connection)
-            if !clients[client].isIsolated { deliver(.closed(connection), to: client) }
+            if !clients[client].isIsolated { transmit(.closed(connection), over: connection, to: client) }
         case .disk(let effect):
             let (completion, read) = Self.perform(effect, of: replica.journal, on: &disk)
             if case .read = effect.operation {

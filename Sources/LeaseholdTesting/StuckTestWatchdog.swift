@@ -85,6 +85,7 @@ enum StuckTestWatchdog {
                 guard state.isIdle else { return nil }
                 return isOver(&state) || !state.step(upTo: end)
             }
+            state.wakeSleepingTasks()
             if hasEnded { return }
         }
     }

@@ -7,6 +7,8 @@ package import LeaseholdSystem
 package protocol ClientEnvironment: AnyObject, Sendable {
     /// The simulated time, for any thread.
     var now: MonotonicTime { get }
+    /// The simulated date, for any thread.
+    var date: WallTime { get }
     /// Attaches the client's thread. It is woken when an event arrives for it.
     func attach(_ wakeUp: WakeUp)
     /// Connects to a node. The result arrives as an event; nil if the dial fails at once.

@@ -80,7 +80,7 @@ extension LeaseClient {
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
         // The calendar of a simulated cluster advances with its clock.
-        let now = thread.environment.map { WallTime($0.now.rawValue) } ?? SystemClocks.wall
+        let now = thread.environment?.date ?? SystemClocks.wall
         let job = try schedule.request(at: now, maxAttempts: maxAttempts, isForced: isForced)
         var options = AcquireOptions(
             name, ttl, [], wait.resolved(period: Duration(schedule.defaultWait)), for: .scoped)

@@ -71,6 +71,9 @@ EXCERPTS = {
     ("ClientEvents", 2): "Tools/examples/server/LeaseAdapters.swift",
     ("TestingYourCode", 0): "Tests/LeaseholdTestingTests/FakeLeaseTests.swift",
     ("TestingYourCode", 1): "Tests/LeaseholdTestingTests/InMemoryClusterTests.swift",
+    ("TestingWithFaults", 0): "Tests/LeaseholdTestingTests/FaultGuideTests.swift",
+    ("TestingWithFaults", 1): "Tests/LeaseholdTestingTests/FaultGuideTests.swift",
+    ("TestingWithFaults", 2): "Tests/LeaseholdTestingTests/FaultGuideTests.swift",
 }
 
 

@@ -1,0 +1,53 @@
+import Leasehold
+import LeaseholdSystem
+import Testing
+
+@testable import LeaseholdTesting
+
+/// The clock and the date of a cluster in memory.
+struct ClockTests {
+    let cluster = InMemoryCluster(startsWatchdog: false)
+
+    @Test func sleepsFollowAdvanceEvenInAnOutage() async throws {
+        let clock = cluster.clock
+        cluster.beginOutage()
+        let task = Task { try await clock.measure { for _ in 1...3 { try await clock.sleep(for: .seconds(10)) } } }
+        for _ in 1...6 {
+            try await clock.waitForSleepingTasks()
+            await cluster.advance(by: .seconds(5))
+        }
+        #expect(try await task.value == .seconds(30))
+    }
+
+    @Test func sleepUntilNowReturnsAtOnce() async throws { try await cluster.clock.sleep(for: .zero) }
+
+    @Test func cancellationEndsCurrentAndLaterSleeps() async throws {
+        let clock = cluster.clock
+        let task = Task {
+            for _ in 1...2 { await #expect(throws: CancellationError.self) { try await clock.sleep(for: .seconds(1)) } }
+        }
+        try await clock.waitForSleepingTasks()
+        task.cancel()
+        await task.value
+        #expect(cluster.state.withLock { $0.sleeps.count } == 0)
+    }
+
+    @Test func watchdogEndsAForgottenSleep() async throws { try await InMemoryCluster().clock.sleep(for: .seconds(5)) }
+
+    @Test(arguments: [2000, 2032]) func dateDecidesTheOccurrenceAndExpiresNoLease(year: Int) async throws {
+        let client = cluster.client()
+        func expectRun(on day: String) async throws {
+            let result = try await client.runJob("report", oncePer: .day) { _ in true }
+            #expect(result == .ran(true, occurrence: day))
+        }
+        let lease = try await client.acquire("a", ttl: .seconds(15))
+        #expect(lease.token.rawValue < 100)
+        try await expectRun(on: "2026-01-01")
+        cluster.setDate(year: year, month: 2, day: 28, hour: 23, minute: 50)
+        try await expectRun(on: "\(year)-02-28")
+        await cluster.advance(by: .seconds(600))
+        try await expectRun(on: "\(year)-02-29")
+        #expect(lease.isHeld)
+        await client.close(within: .zero)
+    }
+}

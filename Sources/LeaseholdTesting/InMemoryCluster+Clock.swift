@@ -35,11 +35,7 @@ extension InMemoryCluster {
         /// - Throws: `CancellationError` if the task is cancelled.
         public func sleep(until deadline: Instant, tolerance: Swift.Duration? = nil) async throws {
             let end = MonotonicTime.zero + Nanoseconds(deadline.offset)
-            let id = state.withLock { state in
-                state.addWaitingTasks(1)
-                return state.sleeps.makeID()
-            }
-            defer { state.withLock { $0.addWaitingTasks(-1) } }
+            let id = state.withLock { $0.sleeps.makeID() }
             await withTaskCancellationHandler {
                 await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
                     let isSleeping = state.withLockAndNotify { state in

@@ -126,8 +126,7 @@ public final class InMemoryCluster: Sendable {
 
     private func advance(by time: Nanoseconds) {
         let end = state.withLock { state in
-            state.recordActivity()
-            state.isAdvancing = true
+            state.addAdvancingTasks(1)
             return state.now + max(.zero, time)
         }
         var hasArrived = false
@@ -136,10 +135,7 @@ public final class InMemoryCluster: Sendable {
             state.wakeSleepingTasks()
         }
         state.wait { state in state.isIdle ? () : nil }
-        state.withLock { state in
-            state.recordActivity()
-            state.isAdvancing = false
-        }
+        state.withLock { $0.addAdvancingTasks(-1) }
     }
 
     /// Isolates a client from the cluster. All messages are lost, and neither side gets an error.

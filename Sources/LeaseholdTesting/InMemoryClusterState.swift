@@ -49,12 +49,12 @@ struct InMemoryClusterState: @unchecked Sendable {
     private var generation: UInt32 = 0
     /// Incomplete frames that the replica has not consumed.
     private var unconsumed: [ConnectionID: [UInt8]] = [:]
-    /// Changes whenever the test acts, or a client acts for it. While the count does not change, the test only waits.
-    private(set) var activityCount = 0
+    /// Changes whenever the test acts, or a client acts for it.
+    private var actionCount = 0
     /// Tasks of the test that wait for a client, or work under its leases.
     private var waitingTaskCount = 0
-    /// Whether the test is advancing the time.
-    var isAdvancing = false { didSet { (activeLooks, pollingLooks) = (0, 0) } }
+    /// How many tasks of the test are advancing the time.
+    private var advancingTaskCount = 0
     /// Whether the test has checked a lease or completed a call since the watchdog's last look.
     private var wasUsed = false
     /// How often the watchdog has seen the test use a client or a lease, since the test last advanced the time.
@@ -108,8 +108,22 @@ struct InMemoryClusterState: @unchecked Sendable {
     /// Whether all clients wait for the time to advance, and the test does not advance it.
     var isStuck: Bool { !isAdvancing && isIdle }
 
-    /// Whether a task of the test waits for a client, or works under a lease.
-    var isAwaited: Bool { waitingTaskCount > 0 }
+    /// Whether the test is advancing the time.
+    var isAdvancing: Bool { advancingTaskCount > 0 }
+
+    /// Whether a task of the test waits for a client, works under a lease, or sleeps.
+    var isAwaited: Bool { waitingTaskCount > 0 || sleeps.count > 0 }
+
+    /// While this value does not change, the test only waits. A loop that wakes and sleeps again does not change it.
+    var activity: (actions: Int, sleeps: Int) { (actionCount, sleeps.count) }
+
+    /// Records that tasks of the test start or stop advancing the time.
+    mutating func addAdvancingTasks(_ count: Int) {
+        advancingTaskCount += count
+        activeLooks = 0
+        pollingLooks = 0
+        recordActivity()
+    }
 
     /// Records that the test has checked a lease, or completed a call that changed nothing.
     mutating func recordPoll() { wasUsed = true }
@@ -128,7 +142,7 @@ struct InMemoryClusterState: @unchecked Sendable {
     }
 
     /// Records that the test has done something.
-    mutating func recordActivity() { activityCount &+= 1 }
+    mutating func recordActivity() { actionCount &+= 1 }
 
     /// Records that tasks of the test start or stop waiting for a client.
     mutating func addWaitingTasks(_ count: Int) {
@@ -293,7 +307,7 @@ struct InMemoryClusterState: @unchecked Sendable {
     /// Begins an outage, or extends the current one.
     mutating func beginOutage(until end: MonotonicTime) {
         recordActivity()
-        outageEnd = max(outageEnd ?? now, end)
+        if end > now { outageEnd = max(outageEnd ?? now, end) }
         // An isolated client notices nothing. Its connections are closed when its isolation ends.
         for client in clients.indices where !clients[client].isIsolated { closeConnections(of: client) }
     }
@@ -301,6 +315,16 @@ struct InMemoryClusterState: @unchecked Sendable {
     mutating func endOutage() {
         recordActivity()
         outageEnd = nil
+    }
+
+    /// Ends the outage and the faults of all clients, including a lost reply that has not happened yet.
+    mutating func endAllFaults() {
+        endOutage()
+        for client in clients.indices {
+            clients[client].isolationAfterNextWrite = nil
+            reconnect(client)
+            delayReplies(to: client, by: .zero)
+        }
     }
 
     mutating func loseNextReply(to client: Int, thenIsolateFor time: Nanoseconds) {

@@ -38,13 +38,15 @@ enum StuckTestWatchdog {
         guard isFirst else { return }
         do throws(SystemError) {
             _ = try SystemThread(name: "lease-watchdog") { [weak state] in
-                var (idleLooks, requiredLooks, lastActivity) = (0, Self.requiredLooks, 0)
+                var idleLooks = 0
+                var requiredLooks = Self.requiredLooks
+                var lastActivity = (actions: 0, sleeps: 0)
                 var canary: Canary?
                 while true {
                     SystemClocks.sleep(interval)
                     guard let state else { return }
                     let (isPolling, isStuck, isAwaited, activity) = state.withLock { state in
-                        (lookForPolling(&state), state.isStuck, state.isAwaited, state.activityCount)
+                        (lookForPolling(&state), state.isStuck, state.isAwaited, state.activity)
                     }
                     if isPolling {
                         advance(state, by: maxStepPerLook) { state in state.isAdvancing }
@@ -59,7 +61,7 @@ enum StuckTestWatchdog {
                     idleLooks += 1
                     guard idleLooks >= (isAwaited ? requiredLooks : requiredLooks * unawaitedFactor) else { continue }
                     advance(state, by: maxStepPerLook * Int64(requiredLooks)) { state in
-                        state.activityCount != activity || !state.isStuck
+                        state.activity != activity || !state.isStuck
                     }
                     idleLooks = 0
                     requiredLooks = min(requiredLooks * 2, maxRequiredLooks)

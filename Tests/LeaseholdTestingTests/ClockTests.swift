@@ -34,6 +34,20 @@ struct ClockTests {
 
     @Test func watchdogEndsAForgottenSleep() async throws { try await InMemoryCluster().clock.sleep(for: .seconds(5)) }
 
+    @Test func loopThatSleepsAgainDoesNotDelayTheWatchdog() async throws {
+        let clock = cluster.clock
+        let loop = Task { while true { try await clock.sleep(for: .milliseconds(1)) } }
+        defer { loop.cancel() }
+        try await clock.waitForSleepingTasks()
+        let before = cluster.state.withLock { state in
+            while state.step(upTo: state.sleeps.nextDeadline) {}
+            return state.activity
+        }
+        cluster.state.wakeSleepingTasks()
+        try await clock.waitForSleepingTasks()
+        #expect(cluster.state.withLock { $0.activity == before })
+    }
+
     @Test(arguments: [2000, 2032]) func dateDecidesTheOccurrenceAndExpiresNoLease(year: Int) async throws {
         let client = cluster.client()
         func expectRun(on day: String) async throws {

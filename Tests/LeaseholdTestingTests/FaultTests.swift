@@ -19,6 +19,13 @@ struct FaultTests {
         await client.close(within: .zero)
     }
 
+    @Test func instantElectionLeavesTheClusterAvailable() async throws {
+        cluster.changeLeader(electionTime: .zero)
+        let client = cluster.client()
+        #expect(try await client.acquire("a", ttl: .seconds(15)).isHeld)
+        await client.close(within: .zero)
+    }
+
     @Test func outageStopsTheLogClockButNotTheHoldersClock() async throws {
         let (client, observer) = (cluster.client(), cluster.client())
         let lease = try await client.acquire("a", ttl: .seconds(15))

@@ -31,7 +31,7 @@ struct FaultSearchTests {
                 Issue.record("seed \(seed): \(error)")
                 return
             }
-            bodies += run.workload.observations.withLock { $0.bodies }
+            bodies += run.workload.observations.withLock { $0.bodies.map(\.method) }
         }
         for method in SearchPlan.Method.allCases {
             let bodyCount = bodies.count { $0 == method }

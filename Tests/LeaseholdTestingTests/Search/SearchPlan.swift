@@ -34,7 +34,7 @@ struct SearchPlan: Equatable {
         case isolate
         case loseNextReply(isolation: Duration)
         case delayReplies(Duration)
-        /// Ends the outage, and the isolation and the reply delay of every client.
+        /// Ends all faults.
         case heal
     }
 

@@ -22,13 +22,14 @@ final class SearchRun {
     private struct StartedCall {
         let step: Int
         let client: LeaseClient
-        let isFinite: Bool
+        /// Nil for `close`.
+        let call: SearchPlan.Call?
         let task: Task<Void, Never>
         let completion: Completion
         weak var marker: TaskMarker?
 
         var isRunning: Bool { !completion.hasReturned.load(ordering: .sequentiallyConsistent) }
-        var mustReturn: Bool { isFinite || task.isCancelled || client.isDraining }
+        var mustReturn: Bool { (call?.isFinite ?? true) || task.isCancelled || client.isDraining }
     }
 
     /// Keeps the expected warnings out of the test's output.
@@ -53,6 +54,11 @@ final class SearchRun {
         }
         heal()
         try await waitForCalls("has not returned") { $0.mustReturn && $0.isRunning }
+        // A fault may have dropped a release. The claim can wait for one TTL, and then hold the lease for another.
+        await advance(by: .seconds(2 * SearchPlan.maxTTLSeconds + 1))
+        try await checkRecovery(of: .lead, leaseCount: 1)
+        try await checkRecovery(of: .runPartitions, leaseCount: SearchWorkload.partitionCount)
+
         for call in calls { call.task.cancel() }
         try await waitForCalls("has not returned after its cancellation") { $0.isRunning }
         if let overlap = workload.observations.withLock({ $0.overlaps.first }) { throw Violation(description: overlap) }
@@ -75,7 +81,7 @@ final class SearchRun {
         switch step.action {
         case .start(let call):
             // Any call may fail under faults.
-            start(at: index, on: client, isFinite: call.isFinite) { [workload] in
+            start(at: index, on: client, call: call) { [workload] in
                 try? await workload.perform(call, on: client)
             }
         case .cancel(let target): calls.first { $0.step == target }?.task.cancel()
@@ -92,7 +98,7 @@ final class SearchRun {
     }
 
     private func start(
-        at step: Int, on client: LeaseClient, isFinite: Bool = true, _ body: @escaping @Sendable () async -> Void
+        at step: Int, on client: LeaseClient, call: SearchPlan.Call? = nil, _ body: @escaping @Sendable () async -> Void
     ) {
         let marker = TaskMarker()
         let completion = Completion()
@@ -104,16 +110,10 @@ final class SearchRun {
         }
         calls.append(
             StartedCall(
-                step: step, client: client, isFinite: isFinite, task: task, completion: completion, marker: marker))
+                step: step, client: client, call: call, task: task, completion: completion, marker: marker))
     }
 
-    private func heal() {
-        cluster.endOutage()
-        for client in clients {
-            cluster.reconnect(client)
-            cluster.delayReplies(to: client, by: .zero)
-        }
-    }
+    private func heal() { cluster.state.withLockAndNotify { $0.endAllFaults() } }
 
     /// Advances in small steps, so that tasks run in between.
     private func advance(by time: Duration) async {
@@ -123,10 +123,21 @@ final class SearchRun {
 
     // MARK: Checks
 
-    /// A release may have been lost, but nothing may renew a claim after its call has returned.
+    /// While a call of the method runs on a healthy cluster, each of its leases must have or get a body.
+    private func checkRecovery(of method: SearchPlan.Method, leaseCount: Int) async throws {
+        let earlierCount = workload.observations.withLock { $0.bodies.count }
+        try await waitWhile {
+            guard calls.contains(where: { $0.call?.method == method && $0.isRunning }) else { return nil }
+            let bodies = workload.observations.withLock { $0.bodies }
+            let current = bodies.filter(\.lease.isHeld) + bodies.dropFirst(earlierCount)
+            let names = Set(current.filter { $0.method == method }.map(\.lease.name))
+            return names.count < leaseCount ? "after the faults, \(method) works only under \(names)" : nil
+        }
+    }
+
+    /// On a healthy cluster, a call releases its leases. The wait is too short for an expiry to hide a missing release.
     private func checkNoLeaseIsLeft() async throws {
-        // A claim can wait for one TTL, and then hold the lease for another.
-        await advance(by: .seconds(2 * SearchPlan.maxTTLSeconds + 1))
+        await advance(by: .milliseconds(250))
         let observer = makeClient()
         clients.append(observer)
         let left = try await observer.list().leases.filter { $0.isHeld || $0.waiterCount > 0 }

@@ -5,13 +5,14 @@ import Synchronization
 /// The application in a run of the search. Its bodies check that valid tenures never overlap.
 final class SearchWorkload: Sendable {
     struct Observations {
-        var leases: [Lease] = []
         var overlaps: [String] = []
-        /// The method of each body that has started.
-        var bodies: [SearchPlan.Method] = []
+        /// Each body that has started.
+        var bodies: [(lease: Lease, method: SearchPlan.Method)] = []
     }
 
     private struct BodyFailed: Error {}
+
+    static let partitionCount = 3
 
     let observations = Mutex(Observations())
     private let clock: InMemoryCluster.Clock
@@ -34,7 +35,7 @@ final class SearchWorkload: Sendable {
                 try await work(call, under: $0)
             }
         case .runPartitions:
-            try await client.runPartitions(of: "group", count: 3, ttl: call.ttl, grace: call.grace) {
+            try await client.runPartitions(of: "group", count: Self.partitionCount, ttl: call.ttl, grace: call.grace) {
                 try await self.work(call, under: $0)
             }
         }
@@ -56,16 +57,15 @@ final class SearchWorkload: Sendable {
         if call.ending == .fails { throw BodyFailed() }
     }
 
-    /// Once a token is granted, no lease of that name with a lower token may be valid. This holds however late a body
-    /// starts, so the check does not depend on the scheduling of tasks.
+    /// Once a token is granted, no lease of that name with a lower token may be valid. If a body starts late, this
+    /// check can miss a short overlap, but it cannot raise a false alarm.
     private func recordTenure(_ lease: Lease, of method: SearchPlan.Method) {
         observations.withLock { observations in
-            for other in observations.leases where other.name == lease.name {
+            for (other, _) in observations.bodies where other.name == lease.name {
                 let older = lease.token < other.token ? lease : other
                 if older.isHeld { observations.overlaps.append("\(other) overlaps \(lease)") }
             }
-            observations.leases.append(lease)
-            observations.bodies.append(method)
+            observations.bodies.append((lease, method))
         }
     }
 }

@@ -35,7 +35,8 @@ final class ReplayFileTests: XCTestCase {
         XCTAssertEqual(complaint(text.replacing("\"format\":1", with: "\"format\":0"))?.contains("has format 0"), true)
         for (old, new, what) in [
             ("\"seed\":7,", "", "seed is missing"),
-            ("\"split\"", "\"splot\"", "faults[0].kind has an unknown value"),
+            ("\"split\"", "\"splot\"", "faults[0].kind has an unknown value; the kinds are "),
+            ("\"at\":100", "\"at\":9000000", "fault #"),
             ("\"at\":100", "\"at\":\"x\"", "faults[0].at is not a valid integer"),
             ("\"at\":100,", "", "faults[0].at is missing"), ("\"processIndices\"", "\"spaces\"", "faults[0].target"),
             ("\"others\":[1,2]", "\"others\":1", "faults[0].others is not a valid array"),

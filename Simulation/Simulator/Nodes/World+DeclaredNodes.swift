@@ -142,7 +142,8 @@ extension World {
 
     /// Stops a node, and gives it an empty disk.
     package func loseDisk(of node: SimulatedNode) {
-        markFault(of: node, "loses its disk")
+        // A scenario has marked all its faults itself.
+        if plan.scenario == nil { markFault(of: node, "loses its disk") }
         crash(node, losingPower: true)
         forgetDirectory(of: node)
         node.disk.wipe()

@@ -74,8 +74,9 @@ private struct ScenarioReader {
             reject(field, "an object with exactly one of the keys \(quoted(Scenario.Kind.allCases.map(\.rawValue)))")
         }
         guard !field.members.isEmpty else { return }
-        let start = readTime(field["at"], in: Scenario.setupTime...end - 1) ?? Scenario.setupTime
-        let until = field["until"].isPresent ? readTime(field["until"], in: start + 1...end) : nil
+        let reason = end < Scenario.maxDuration ? ", within the \"duration\"" : ""
+        let start = readTime(field["at"], in: Scenario.setupTime...end - 1, reason: reason) ?? Scenario.setupTime
+        let until = field["until"].isPresent ? readTime(field["until"], in: start + 1...end, reason: reason) : nil
         guard let kind = kinds.first, kinds.count == 1 else { return }
         _ = checkObject(
             field, keys: ["at", "until", kind.rawValue, kind.otherSideKey, kind.strengthKey].compactMap(\.self))
@@ -155,12 +156,12 @@ private struct ScenarioReader {
         return nil
     }
 
-    private mutating func readTime(_ field: Field, in range: ClosedRange<Int>) -> Int? {
+    private mutating func readTime(_ field: Field, in range: ClosedRange<Int>, reason: String = "") -> Int? {
         if let time = parseDuration(field.text ?? ""), range.contains(Int(time.milliseconds)) {
             return Int(time.milliseconds)
         }
         let limits = [range.lowerBound, range.upperBound].map { formatDuration(.milliseconds(Int64($0))) }
-        reject(field, "a time from \"\(limits[0])\" to \"\(limits[1])\"")
+        reject(field, "a time without spaces, from \"\(limits[0])\" to \"\(limits[1])\"\(reason)")
         return nil
     }
 

@@ -99,7 +99,7 @@ final class ScenarioScene {
         let end = step.sentences(about: names(of: targets), others: otherSide).end
         tell(beginning, isFault: true)
         story.targets[position] = targets
-        world.beginFault(position, targets: targets, others: others) { beginning }
+        world.beginFault(position, targets: targets, others: others) { "\(step.kind.rawValue) (\(beginning))" }
         checkAssumptions(world.plan.faults[position], targets)
         let affectedClients = clients.filter { targets.contains($0.processIndex) }
         for client in affectedClients {
@@ -246,7 +246,7 @@ final class ScenarioScene {
         let hasHealthyClient = clients.contains { activeFaults(of: $0.processIndex).isEmpty }
         let isIdle = leader != nil && !hasHealthyClient && world.checks.claims.activeClaimCount == 0
         if world.checks.committedIndex > lastCommit.index || isIdle {
-            if isInOutage { tell("the outage ends after \(roundedSeconds(now - lastCommit.at))") }
+            if isInOutage { tell("the outage ends, \(roundedSeconds(now - lastCommit.at)) after the last commit") }
             isInOutage = false
             lastCommit = (world.checks.committedIndex, now)
         } else if !isInOutage, now - lastCommit.at >= Self.minOutage {

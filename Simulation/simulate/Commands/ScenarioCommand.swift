@@ -79,6 +79,8 @@ extension Subcommand {
                 "Time without a working holder: \(roundedSeconds(shortest)) to \(roundedSeconds(longest)), "
                     + "median \(roundedSeconds(times[times.count / 2])).")
         }
+        let overlapCount = runs.count { $0.timeWithTwoHolders > 0 }
+        if overlapCount > 0 { Terminal.printLine("Two holders at once: in \(formatCount(overlapCount, "seed")).") }
         let job = file.job(seed: worst.seed)
         Terminal.printLine("The worst case is seed \(worst.seed): \(job.command)\n")
         return worst

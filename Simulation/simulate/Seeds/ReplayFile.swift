@@ -28,6 +28,9 @@ package enum ReplayFile {
             throw CommandError("\(name) is invalid: \(describe(error, in: data))")
         }
         if let message = plan.validationError { throw CommandError("\(name) is invalid: \(message)") }
+        if let late = plan.faults.first(where: { $0.at > plan.faultDuration }) {
+            throw CommandError("\(name) is invalid: fault #\(late.number) begins after the faultDuration")
+        }
         return plan
     }
 
@@ -43,7 +46,11 @@ package enum ReplayFile {
             let value = try? JSONSerialization.jsonObject(with: data)
             return value.flatMap { pathOfInvalidNumber(in: $0) }.map { "\($0) is not an integer that fits" }
                 ?? "a number in it is negative or too large"
-        case .dataCorrupted(let context): return "\(path(context.codingPath)) has an unknown value"
+        case .dataCorrupted(let context):
+            let place = path(context.codingPath)
+            let isFaultKind = place.hasPrefix("faults[") && place.hasSuffix(".kind")
+            let kinds = FaultKind.allCases.map(\.rawValue).joined(separator: ", ")
+            return "\(place) has an unknown value" + (isFaultKind ? "; the kinds are \(kinds)" : "")
         @unknown default: return "it cannot be decoded"
         }
     }

@@ -14,7 +14,9 @@ struct ScenarioFile {
         let json: JSON
         do throws(JSON.SyntaxError) { json = try JSON(parsing: bytes[...]) } catch {
             let line = 1 + bytes.prefix(error.offset).count { $0 == UInt8(ascii: "\n") }
-            throw CommandError("\(path), line \(line): \(error)")
+            let isAfterNumber = bytes.prefix(error.offset).last?.isDigit == true
+            let hint = isAfterNumber ? #"; write times and shares in quotes, as in "2.5s" and "20%""# : ""
+            throw CommandError("\(path), line \(line): \(error)\(hint)")
         }
         do throws(Scenario.Mistakes) { scenario = try Scenario(json) } catch {
             let list = error.messages.flatMap { wrapped(printable($0), indent: "  ", maxLines: 8) }

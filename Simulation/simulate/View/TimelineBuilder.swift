@@ -165,7 +165,7 @@ package struct TimelineBuilder {
 
     private mutating func faultBegan(_ number: Int, at: Int, lane: Int, text: String) {
         var lanes = [lane]
-        var group = "faults"
+        var group = "others"
         if let position = plan.faults.firstIndex(where: { $0.number == number }) {
             let fault = plan.faults[position]
             if case .processIndices(let processIndices) = fault.target {

@@ -87,7 +87,7 @@ package struct NodeReport: Hashable, Sendable {
     package var joinRequest = ClusterID.uninitialized
     /// A cluster that the sender has seen while its directory was empty, or uninitialized.
     package var seenCluster = ClusterID.uninitialized
-    /// Whether the sender's directory is empty, and it agrees to found a cluster.
+    /// Whether the sender's directory is empty, and it agrees to initialize a cluster.
     package var mayBootstrap = false
     /// Whether the sender leads, or has just heard from a leader.
     package var hasLeader = false

@@ -24,7 +24,7 @@ extension RaftNode {
         commitIndex > durableIndex ? log.bytes(after: durableIndex) - log.bytes(after: commitIndex) : 0
     }
 
-    /// Whether this leader is giving way because it is stalled.
+    /// Whether this leader is stepping down because it is stalled.
     package var isYieldingForStall: Bool { role.leaderState?.transfer?.cause == .stall }
 
     /// Whether this leader must step down if its transfer fails, because entries accumulate before its disk.

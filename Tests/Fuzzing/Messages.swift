@@ -68,7 +68,7 @@ extension MessageKind {
     static var initializeResponses: [InitializeResponse] {
         let id = ClusterID(high: 1, low: 2)
         return [
-            .exists(id, isReady: true), .founding(id), .confirm(ticket), .redirect(clientAddress: "a:7401"),
+            .exists(id, isReady: true), .initializing(id), .confirm(ticket), .redirect(clientAddress: "a:7401"),
             .wait("b:7501 does not answer"), .seen(id, by: "b:7501"),
         ]
     }

@@ -13,12 +13,12 @@ final class ClusterInitializerTests: XCTestCase {
         XCTAssertNil(run.record([.redirect(clientAddress: "a"), .confirm(ticket)]))
         XCTAssertEqual(run.endpoints, ["b", "a"])
         XCTAssertEqual(run.request.ticket, ticket)
-        for response in [InitializeResponse.founding(cluster), .confirm(ticket), .exists(cluster, isReady: false)] {
+        for response in [InitializeResponse.initializing(cluster), .confirm(ticket), .exists(cluster, isReady: false)] {
             XCTAssertNil(run.record([response]))
             XCTAssertNil(run.request.ticket)
             XCTAssertEqual(run.outcomeAtTimeout, .unknown)
         }
-        XCTAssertEqual(run.record([.exists(cluster, isReady: true)]), .founded(cluster))
+        XCTAssertEqual(run.record([.exists(cluster, isReady: true)]), .initialized(cluster))
     }
 
     func testAnyEndpointCanPreventTheConfirmation() {
@@ -36,12 +36,12 @@ final class ClusterInitializerTests: XCTestCase {
     func testOutcomeIsUnknownOnlyAfterAnUnansweredTicket() {
         var run = ClusterInitializer(endpoints: ["a"])
         for responses in [[], [InitializeResponse.confirm(ticket)], [.wait("b is down")]] { _ = run.record(responses) }
-        XCTAssertEqual(run.outcomeAtTimeout, .notFounded("b is down"))
+        XCTAssertEqual(run.outcomeAtTimeout, .notInitialized("b is down"))
         for responses in [[InitializeResponse.confirm(ticket)], []] { _ = run.record(responses) }
         XCTAssertEqual(run.outcomeAtTimeout, .unknown)
     }
 
-    func testSeveralNodesAtOneNameFoundNothing() {
+    func testSeveralNodesAtOneNameInitializeNothing() {
         let (one, other) = (InitializeResponder(name: "a", process: Incarnation(1)), Incarnation(2))
         var run = ClusterInitializer(endpoints: ["a"])
         XCTAssertNil(run.record([.wait("")], from: [one, one, InitializeResponder(name: "b", process: other)]))

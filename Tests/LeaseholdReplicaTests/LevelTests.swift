@@ -11,7 +11,7 @@ import XCTest
 
 final class LevelTests: XCTestCase {
 
-    /// A cluster of one node that was founded at level 2.
+    /// A cluster of one node that was initialized at level 2.
     private func raised(_ configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws -> SingleNode {
         let node = try SingleNode {
             $0.knownLevel = 2

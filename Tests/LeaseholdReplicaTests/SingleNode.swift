@@ -41,9 +41,9 @@ struct SingleNode {
     static let second = Member(
         id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 
-    /// Starts a node, runs `leasehold init` unless `founds` is false, waits until it leads, and connects a client.
+    /// Starts a node, runs `leasehold init` unless `initializes` is false, waits until it leads, and connects a client.
     init(
-        founds: Bool = true, journalBytesMax: UInt64 = 4 << 20, on disk: SimulatedDisk = SimulatedDisk(),
+        initializes: Bool = true, journalBytesMax: UInt64 = 4 << 20, on disk: SimulatedDisk = SimulatedDisk(),
         wallOffset: UInt64 = 0,
         _ configure: (inout ReplicaConfiguration) -> Void = { _ in }
     ) throws {
@@ -56,7 +56,7 @@ struct SingleNode {
         replica = try Replica.open(
             configuration, disk: &self.disk, seed: 7,
             now: TimeReading(monotonic: MonotonicTime(1_000_000_000), wall: WallTime(1)))
-        if founds { replica.initializeAlone(now: now) }
+        if initializes { replica.initializeAlone(now: now) }
         for _ in 0..<400 where !(replica.isLeader && replica.appliedIndex >= LogIndex(2)) {
             time += 10_000_000
             runTurn()

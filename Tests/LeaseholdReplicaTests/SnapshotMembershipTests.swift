@@ -63,7 +63,7 @@ final class SnapshotMembershipTests: XCTestCase {
     /// The directory is empty, so it does not know that the ID was used before.
     func testTrap36_emptyDirectoryGrantsNoVote() {
         forEachCase([Incarnation(5), .unknown]) { (meant: Incarnation) in
-            var node = try SingleNode(founds: false)
+            var node = try SingleNode(initializes: false)
             XCTAssertFalse(node.replica.isInitialized)
             let peer = ConnectionID(slot: 7, generation: 1)
             node.replica.accepted(peer, on: .peer, as: .anonymous, now: node.now)
@@ -93,7 +93,7 @@ final class SnapshotMembershipTests: XCTestCase {
             assertNone(node.otherFrames) { $0.0 == .peerHelloResponse }
             assertNone(node.otherFrames) { $0.0 == .raftMessage }
             XCTAssertEqual(node.replica.raft.term, .zero)
-            let after = try SingleNode(founds: false, on: node.disk)
+            let after = try SingleNode(initializes: false, on: node.disk)
             XCTAssertEqual(after.replica.raft.term, .zero)
             XCTAssertFalse(after.replica.isLeader)
         }

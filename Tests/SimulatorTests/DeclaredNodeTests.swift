@@ -64,7 +64,7 @@ final class DeclaredNodeTests: XCTestCase {
         return node.running?.replica.initialize(InitializeRequest(ticket: ticket), now: node.reading(at: world.now))
     }
 
-    func testOnlyInitFoundsASecondClusterAfterAllDisksAreLost() throws {
+    func testOnlyInitInitializesASecondClusterAfterAllDisksAreLost() throws {
         try skipUnlessOptimized()
         let world = running()
         for node in world.nodes { world.loseDisk(of: node) }

@@ -74,7 +74,7 @@ final class UpgradeTests: XCTestCase {
         expectOnly(2, in: world)
     }
 
-    func testFoundingLevelIsReplayedFromTheLog() throws {
+    func testInitialLevelIsReplayedFromTheLog() throws {
         try skipUnlessOptimized()
         let world = cluster([2, 2, 2], runningFor: .seconds(2))
         for node in world.nodes { world.crash(node, losingPower: true) }

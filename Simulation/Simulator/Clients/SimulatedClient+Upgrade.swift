@@ -21,7 +21,7 @@ extension World {
     /// gets the newer one when it restarts. Until the level may have been raised, a restart can also be a rollback.
     func installProgram(on node: SimulatedNode) {
         guard let level = plan.upgrade.map({ UInt64(max(1, $0)) }) else { return }
-        // The founding level is only certain once the first entry is committed.
+        // The initial level is only certain once the first entry is committed.
         let isRollback =
             node.startCount > 1 && node.knownLevel == level && upgrade.possibleRaises == 0
             && checks.committedIndex > .zero && checks.claims.level < level && !faultEngine.hasStopped

@@ -48,7 +48,7 @@ struct MistakeOracle {
         let excuse: Excuse
     }
 
-    /// The longest wait at a start, and the founding delay, with the time for a sample.
+    /// The longest wait at a start, and the initialization delay, with the time for a sample.
     private static let startWait: UInt64 = 3_100_000_000
     /// How long a comparison of states may take.
     static let comparisonTime: UInt64 = 5_000_000_000
@@ -106,8 +106,8 @@ struct MistakeOracle {
         if !grantingClusters.contains(cluster) { grantingClusters.append(cluster) }
     }
 
-    /// An empty node must know of a cluster that has declared it for the whole founding delay.
-    mutating func recordFounding(of cluster: ClusterID, at node: SimulatedNode, _ world: World) {
+    /// An empty node must know of a cluster that has declared it for the whole initialization delay.
+    mutating func recordInitialization(of cluster: ClusterID, at node: SimulatedNode, _ world: World) {
         // The name of a clone leads to another machine.
         let others = world.ownMachines.filter { node.lists($0) && $0.listing.peerAddress != node.listing.peerAddress }
         let longest = ([node] + others).compactMap { declaredSince[$0.processIndex] }.map { world.now - $0 }.max()

@@ -70,7 +70,7 @@ final class MistakeScene {
         world.findings.countEvaluation(of: Self.property)
     }
 
-    /// Founds the cluster, takes the images and the backup, and lets the cluster go on.
+    /// Initializes the cluster, takes the images and the backup, and lets the cluster go on.
     private func setUp() {
         let founders = world.nodes.filter { $0.processIndex < (plan.history.beginsWithOneNode ? 1 : 3) }
         for node in founders { world.start(node) }
@@ -218,9 +218,9 @@ final class MistakeScene {
             let request = exchange(&initializers[node.processIndex], with: InitializeRequest())
             switch node.running?.replica.initialize(request, now: node.reading(at: world.now)) {
             case .confirm(let ticket): initializers[node.processIndex] = InitializeRequest(ticket: ticket)
-            case .founding(let cluster):
-                tell("the operator's init founds a cluster at \(node.label)")
-                if node !== world.stranger { oracle.recordFounding(of: cluster, at: node, world) }
+            case .initializing(let cluster):
+                tell("the operator's init initializes a cluster at \(node.label)")
+                if node !== world.stranger { oracle.recordInitialization(of: cluster, at: node, world) }
             default: continue
             }
             world.scheduleTurn(node)

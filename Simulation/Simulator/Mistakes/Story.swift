@@ -40,7 +40,7 @@ package struct Story: Sendable {
             "All disks return to an earlier state. No node has seen a later one, so nothing is guaranteed."),
         Story(
             "changed-list", .healthy, [Step(kind: .listAlone, node: 2), Step(kind: .wipe, node: 2)], watch: 10_000,
-            "A node loses its disk, and lists only itself. The others dial it, so init founds no second cluster."),
+            "A node loses its disk, and lists only itself. The others dial it, so init initializes no second cluster."),
         Story(
             "restore", .healthy,
             [Step(kind: .wipe, node: 1), Step(kind: .wipe, node: 2), Step(kind: .restore, node: 0, pause: 2_000)],

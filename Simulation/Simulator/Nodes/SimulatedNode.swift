@@ -88,7 +88,7 @@ package final class SimulatedNode: SimulatedProcess {
         guard let replica else { return "\(label) is down\(exitReason.map { ": \($0)" } ?? "")" }
         let raft = replica.raft
         let role = "\(raft.currentRole)" + (raft.isLeader ? "" : raft.leader.map { " of \($0)" } ?? "")
-        // The first digits are the date of the founding.
+        // The first digits are the date of the initialization.
         let indices = [raft.lastIndex, raft.commitIndex, replica.appliedIndex].map { "\($0.rawValue % 100_000)" }
         return "\(label) \(role) in term \(raft.term), last/commit/applied ~\(indices.joined(separator: "/")), "
             + "\(replica.machine.claimCount) claims, log time \(seconds(replica.appliedLogTime))"

@@ -67,8 +67,8 @@ final class SimulatedOperator {
         requests.removeAll { $0.node == node.processIndex }
     }
 
-    /// Whether a cluster may exist, and no directory in a node's list has ever known one. The command then founds a
-    /// second cluster, as the manual warns.
+    /// Whether a cluster may exist, and no directory in a node's list has ever known one. The command then initializes
+    /// a second cluster, as the manual warns.
     private func isBeyondGuarantee(at node: SimulatedNode) -> Bool {
         guard world.checks.automation.cluster != nil || world.nodes.contains(where: \.declared.belongsToCluster) else {
             return false

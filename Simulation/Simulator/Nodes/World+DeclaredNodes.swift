@@ -59,8 +59,8 @@ extension World {
         for change in plan.changes {
             schedule(after: .milliseconds(Int64(change.at))) { [unowned self] in
                 // A founder that gets another list before the first entry may give up the directory that the entry names.
-                let isFounding = nodes.contains(where: \.declared.belongsToCluster) && !areFoundersInitialized
-                if !faultEngine.hasStopped, !isFounding { declare(change.list, on: nodes[change.node]) }
+                let isInitializing = nodes.contains(where: \.declared.belongsToCluster) && !areFoundersInitialized
+                if !faultEngine.hasStopped, !isInitializing { declare(change.list, on: nodes[change.node]) }
             }
         }
         for loss in plan.diskLosses {
@@ -110,7 +110,7 @@ extension World {
         var declaration = Declaration(own: node.listing, list: list)
         declaration.stopWait = .milliseconds(Int64(plan.stopWait))
         // Short runs would spend much of their time without a cluster.
-        if !plan.repeatsInit { declaration.foundingDelay = .zero }
+        if !plan.repeatsInit { declaration.initializationDelay = .zero }
         declaration.hints = node.declared.hints
         return declaration
     }

@@ -15,7 +15,7 @@ package struct LastingPlan: Codable, Hashable, Sendable {
         package var nodes: [Int]
     }
 
-    /// Until this time, the cluster is founded, the first node takes the lead, and the holders get their leases.
+    /// Until this time, the cluster is initialized, the first node takes the lead, and the holders get their leases.
     static let setupTime = 8_000
 
     package var command: Command?

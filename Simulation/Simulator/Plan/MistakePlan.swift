@@ -112,7 +112,7 @@ extension Plan {
         (self.profile, self.mistakes, nodes, core, clients, snapshots) = (profile, mistakes, 5, Array(0..<5), 0, nil)
         declared = DeclaredPlan(list: mistakes.history.beginsWithOneNode ? [0] : [0, 1, 2], nodes: nodes)
         declared?.lists[4] = [4]
-        // With the founding delay, and with tokens from the clock, as in production.
+        // With the initialization delay, and with tokens from the clock, as in production.
         declared?.repeatsInit = true
         clocks.wallError = 0
         faultDuration = mistakes.steps.reduce(mistakes.history.duration + mistakes.watch) { $0 + $1.pause }

@@ -45,7 +45,7 @@ package enum Property {
         (40, "gateways respond when they should"),
         (41, "entries cost no more than estimated"),
         (42, "powerless identities cause no entry"),
-        (43, "declared nodes found one cluster"),
+        (43, "declared nodes initialize one cluster"),
         (44, "the automation keeps a live majority"),
         (45, "members are not exchanged without cause"),
         (46, "no lease is lost at a failover"),

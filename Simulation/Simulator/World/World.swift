@@ -49,7 +49,7 @@ package final class World {
     var flooder: Flooder?
     /// The machines with `leasehold run`, while they run.
     var runners: [SimulatedRunner] = []
-    /// Founds the cluster.
+    /// Initializes the cluster.
     var clusterOperator: SimulatedOperator?
     /// The many clients of a plan with failovers.
     let failover: FailoverScene?

@@ -36,7 +36,7 @@ extension Subcommand {
 
     /// What operators and clients do, and what nodes log. A line names the machine, whose node ID may change.
     private static func transcript(of events: [TraceEvent]) -> [String] {
-        events.filter { $0.kind == .log }.drop { !$0.text.contains("init founds") }.flatMap { event -> [String] in
+        events.filter { $0.kind == .log }.drop { !$0.text.contains("init initializes") }.flatMap { event -> [String] in
             var words = event.text.split(separator: " ").map(String.init)
             let isOfNode = ["info", "warning", "error", "status"].contains(words.first ?? "")
             if isOfNode, noise.contains(where: words.dropFirst().joined(separator: " ").hasPrefix) { return [] }

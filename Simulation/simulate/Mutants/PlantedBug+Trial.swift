@@ -67,7 +67,7 @@ extension PlantedBug {
         case .hungVoterCounted:
             Trial([16, 53], "lasting", seeds: 2000, "a voter counts for a removal although it stores nothing")
         case .slowLeaderAlwaysYields:
-            Trial([51], "slowdown", seeds: 50, "a leader with a slow disk gives way to a node that is just as slow")
+            Trial([51], "slowdown", seeds: 50, "a leader with a slow disk steps down for a node that is just as slow")
         case .electionTimeoutFixed:
             Trial([51], "slowdown", seeds: 500, "the timeout for responses never grows")
         case .deviatingClockKeepsLeading:
@@ -453,8 +453,8 @@ extension PlantedBug {
             Trial([18, 22], "swarm", seeds: 300, "every registration of a crash loop gets a share")
         case .bootstrapWithoutUnreachable:
             Trial([43], "declared", seeds: 200, "a bootstrap does not wait for declared nodes that do not answer")
-        case .clusterFoundedWithoutInit:
-            Trial([43], "declared", seeds: 200, "empty declared nodes found a cluster by themselves")
+        case .clusterInitializedWithoutInit:
+            Trial([43], "declared", seeds: 200, "empty declared nodes initialize a cluster by themselves")
         case .seenClusterForgotten:
             Trial([43], "declared", seeds: 400, "a restarted empty node forgets the cluster that it has seen")
         case .evidenceOnlyAtHandshakes:

@@ -230,7 +230,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
 
     // MARK: Declared nodes
     case bootstrapWithoutUnreachable = "bootstrap-without-unreachable"
-    case clusterFoundedWithoutInit = "cluster-founded-without-init"
+    case clusterInitializedWithoutInit = "cluster-initialized-without-init"
     case seenClusterForgotten = "seen-cluster-forgotten"
     case evidenceOnlyAtHandshakes = "evidence-only-at-handshakes"
     case delayedReportIsRollback = "delayed-report-is-rollback"

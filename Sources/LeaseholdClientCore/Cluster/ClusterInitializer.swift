@@ -6,18 +6,18 @@ package import LeaseholdWire
 /// The driver works in rounds. It sends ``request`` to all ``endpoints``, and reports the responses together.
 package struct ClusterInitializer: Sendable {
     package enum Outcome: Hashable, Sendable {
-        /// This run has founded the cluster, and it has a leader.
-        case founded(ClusterID)
+        /// This run has initialized the cluster, and it has a leader.
+        case initialized(ClusterID)
         case exists(ClusterID, isReady: Bool)
         /// A node has seen a cluster, of which no declared node answers.
         case seen(ClusterID, by: String)
-        /// The endpoints belong to several clusters, or would found several.
+        /// The endpoints belong to several clusters, or would initialize several.
         case ambiguous
         /// Several nodes have this declared name.
         case sharedName(String)
-        /// No cluster was founded, for this reason. Nil if no node has answered.
-        case notFounded(String?)
-        /// A cluster may have been founded. Another run finds it, or founds it.
+        /// No cluster was initialized, for this reason. Nil if no node has answered.
+        case notInitialized(String?)
+        /// A cluster may have been initialized. Another run finds it, or initializes it.
         case unknown
     }
 
@@ -29,15 +29,15 @@ package struct ClusterInitializer: Sendable {
 
     package private(set) var endpoints: [String]
     package private(set) var request = InitializeRequest()
-    private var founded: ClusterID?
+    private var initialized: ClusterID?
     /// Whether a request with a ticket has had no clear response.
-    private var mayHaveFounded = false
+    private var mayHaveInitialized = false
     private var obstacle: String?
 
     package init(endpoints: [String]) { self.endpoints = endpoints }
 
     /// The outcome if the driver gives up now.
-    package var outcomeAtTimeout: Outcome { mayHaveFounded ? .unknown : .notFounded(obstacle) }
+    package var outcomeAtTimeout: Outcome { mayHaveInitialized ? .unknown : .notInitialized(obstacle) }
 
     /// Records the responses of a round.
     /// - Parameter responders: The nodes that have answered at any address of the endpoints.
@@ -46,7 +46,7 @@ package struct ClusterInitializer: Sendable {
         -> Outcome?
     {
         // A ticket has been sent only after a round without such a name.
-        if request.ticket == nil, founded == nil,
+        if request.ticket == nil, initialized == nil,
             let shared = responders.first(where: { one in responders.contains { $0.name == one.name && $0 != one } })
         {
             return .sharedName(shared.name)
@@ -59,7 +59,7 @@ package struct ClusterInitializer: Sendable {
             case .exists(let cluster, let isNodeReady):
                 clusters.append(cluster)
                 isReady = isReady || isNodeReady
-            case .founding(let cluster): (founded, mayHaveFounded) = (cluster, true)
+            case .initializing(let cluster): (initialized, mayHaveInitialized) = (cluster, true)
             case .confirm(let ticket): tickets.append(ticket)
             case .redirect(let address):
                 if !endpoints.contains(address), endpoints.count < Self.maxEndpoints { endpoints.append(address) }
@@ -68,13 +68,13 @@ package struct ClusterInitializer: Sendable {
             case .seen(let cluster, let name): refusal = .seen(cluster, by: name)
             }
         }
-        if sent != nil, responses.count < endpoints.count { mayHaveFounded = true }
+        if sent != nil, responses.count < endpoints.count { mayHaveInitialized = true }
         obstacle = reason ?? (tickets.isEmpty ? obstacle : "not all declared nodes have confirmed that they are empty")
-        if let cluster = founded ?? clusters.first {
+        if let cluster = initialized ?? clusters.first {
             guard clusters.allSatisfy({ $0 == cluster }) else { return .ambiguous }
-            guard founded != nil else { return .exists(cluster, isReady: isReady) }
+            guard initialized != nil else { return .exists(cluster, isReady: isReady) }
             // One run acts once, even if a crash undoes the first entry.
-            return isReady ? .founded(cluster) : nil
+            return isReady ? .initialized(cluster) : nil
         }
         if let refusal { return refusal }
         guard tickets.allSatisfy({ $0.process == tickets[0].process }) else { return .ambiguous }

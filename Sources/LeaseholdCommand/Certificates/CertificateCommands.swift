@@ -76,7 +76,7 @@ extension Subcommand {
     /// Creates the certificate of an administrator.
     static let certAdmin = command(
         .admin, "NAME", "Create the certificate of an administrator.",
-        details: "The owner of ca.key can always do this, also when all administrators are lost.",
+        details: "The owner of ca.key can always do this, even if all administrators are lost.",
         example: "leasehold cert admin certs ben")
 
     private static func command(

@@ -61,7 +61,7 @@ struct DevCluster: ~Copyable {
         do throws(SystemError) {
             let isNew = try plan.isNew()
             try start()
-            switch try waitUntilReady(founding: isNew) {
+            switch try waitUntilReady(initializing: isNew) {
             case .ready(let leader):
                 do throws(CommandError) { try setFirstRule() } catch {
                     StandardStream.error.write("leasehold: the rule for all clients was not set: \(error.message)\n")
@@ -79,7 +79,7 @@ struct DevCluster: ~Copyable {
                 let advice =
                     plan.isTemporary
                     ? "its log ends with:\n" + lastLogLines(node).joined(separator: "\n")
-                    : "see \(plan.logFile(node)). To start afresh, delete \(plan.directory)"
+                    : "see \(plan.logFile(node)). To start from scratch, delete \(plan.directory)"
                 StandardStream.error.write("leasehold: the cluster did not become ready; \(advice)\n")
                 _ = try stop()
                 return 1
@@ -121,12 +121,14 @@ struct DevCluster: ~Copyable {
         case failed
     }
 
-    private mutating func waitUntilReady(founding isNew: Bool) throws(SystemError) -> Readiness {
-        var isFounded = !isNew
+    private mutating func waitUntilReady(initializing isNew: Bool) throws(SystemError) -> Readiness {
+        var isInitialized = !isNew
         let start = SystemClocks.monotonic
         while SystemClocks.monotonic < start + Self.readyTimeout {
-            if !isFounded { isFounded = try plan.found() }
-            if isFounded, let leader = try leader(waitedFor: SystemClocks.monotonic - start) { return .ready(leader) }
+            if !isInitialized { isInitialized = try plan.initialize() }
+            if isInitialized, let leader = try leader(waitedFor: SystemClocks.monotonic - start) {
+                return .ready(leader)
+            }
             if try wait(until: SystemClocks.monotonic + Self.probeInterval) { return .stopRequested }
             if !nodes.contains(where: \.isRunning) { return .failed }
         }

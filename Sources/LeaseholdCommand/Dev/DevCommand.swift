@@ -70,7 +70,7 @@ extension Subcommand {
         if port == 0 { reservation = try plan.reserveFreePorts() }
         // The nodes must not inherit the settings of a real node.
         for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
-        CurrentProcess.setEnvironment(Declaration.foundsAtOnceVariable, "1")
+        CurrentProcess.setEnvironment(Declaration.initializesAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         if let path = arguments.text("audit") { plan.auditPath = try DevClusterLayout.directory(path) }
         try plan.checkPorts()
@@ -175,15 +175,15 @@ extension DevClusterLayout {
         CurrentProcess.setEnvironment(DialCertificates.variable, "\(folder)/\(administrator.folderName)")
     }
 
-    /// Whether no earlier start has founded the cluster, or all its directories were emptied.
+    /// Whether no earlier start has initialized the cluster, or all its directories were emptied.
     func isNew() throws(SystemError) -> Bool {
         try Self.existing(in: directory) == nil
             || ids.allSatisfy { (try? FileSystem.kind(of: "\(dataDirectory($0))/identity")) == .missing }
     }
 
-    /// Tries for a second to found the cluster of the running nodes, and then saves the layout.
+    /// Tries for a second to initialize the cluster of the running nodes, and then saves the layout.
     /// - Returns: Whether the cluster exists. If not, the logs of the nodes have the reason.
-    func found() throws(SystemError) -> Bool {
+    func initialize() throws(SystemError) -> Bool {
         let certificates = try DialCertificates.required()
         let cluster = try? initializeCluster(
             at: ids.map(clientEndpoint), certificates: certificates, within: .seconds(1),

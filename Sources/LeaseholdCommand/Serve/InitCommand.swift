@@ -13,14 +13,14 @@ extension Subcommand {
             .value("nodes", "A,B,C", "the names of the nodes, as for leasehold serve"),
             .value("timeout", "TIME", "give up after this long (default 30s)"), .tls,
         ],
-        summary: "Found a new cluster, once its empty nodes run.",
+        summary: "Initialize a new cluster, once its empty nodes run.",
         details: """
             Run this once, by hand. All declared nodes must answer, be empty and have the same list. The command waits for
             that, and then for the first leader. Nodes that you add later join by themselves.
 
             Never run it from a service, a hook or a provisioning script. If no node in the list has seen the old cluster,
-            it founds a second one, which grants leases that old holders still have. That happens if all volumes are lost or
-            not mounted, or after one lost disk and a changed list. Restore a backup instead.
+            it initializes a second one, which grants leases that old holders still have. That happens if all volumes
+            are lost or not mounted, or after one lost disk and a changed list. Restore a backup instead.
 
             With TLS, use the certificate of an administrator, or run the command on a node with that node's --config.
 
@@ -44,27 +44,30 @@ extension Subcommand {
     }
 }
 
-/// The cluster that `leasehold init` has founded or found.
+/// The cluster that `leasehold init` has initialized or found.
 struct InitializedCluster {
     let id: ClusterID
     let isNew: Bool
     let isReady: Bool
-    /// Whether the response to a request that could found it was lost.
+    /// Whether the response to a request that could initialize it was lost.
     var mayBeNew = false
 
     var json: JSON {
-        .object([("cluster", .string(id.description)), ("founded", .bool(isNew)), ("ready", .bool(isReady))])
+        .object([("cluster", .string(id.description)), ("initialized", .bool(isNew)), ("ready", .bool(isReady))])
     }
 
     var summary: String {
-        guard !isNew else { return "founded cluster \(id)" }
-        guard !mayBeNew else { return "cluster \(id) exists; a response was lost, so this command may have founded it" }
+        guard !isNew else { return "initialized cluster \(id)" }
+        guard !mayBeNew else {
+            return "cluster \(id) exists; a response was lost, so this command may have initialized it"
+        }
         let advice = isReady ? "" : ". No node that answered is ready: see leasehold status"
         return "cluster \(id) already exists; nothing was changed\(advice)"
     }
 }
 
-/// Founds a cluster of the empty nodes behind these endpoints, unless it exists. Waits for nodes that are starting.
+/// Initializes a cluster of the empty nodes behind these endpoints, unless it exists. Waits for nodes that are
+/// starting.
 /// - Parameter certificates: Those of an administrator or of a declared node. Nil: no TLS.
 func initializeCluster(
     at endpoints: [Endpoint], certificates: DialCertificates?, within timeout: Nanoseconds,
@@ -74,34 +77,35 @@ func initializeCluster(
     switch try initializer.run(
         certificates: certificates, every: retryInterval, until: SystemClocks.monotonic + timeout)
     {
-    case .founded(let id): return InitializedCluster(id: id, isNew: true, isReady: true)
+    case .initialized(let id): return InitializedCluster(id: id, isNew: true, isReady: true)
     case .exists(let id, let isReady):
         return InitializedCluster(
             id: id, isNew: false, isReady: isReady, mayBeNew: initializer.outcomeAtTimeout == .unknown)
     case .seen(let id, let name):
         throw CommandError(
             .wrongCluster,
-            "no cluster was founded: \(name) has seen cluster \(id), which may still grant leases. Start its nodes and "
-                + "add one of them to the list, or restore a backup. To start afresh, stop all its nodes and holders, "
-                + "empty the data directories of all nodes, start them, and repeat this command")
+            "no cluster was initialized: \(name) has seen cluster \(id), which may still grant leases. Start its "
+                + "nodes and add one of them to the list, or restore a backup. To start from scratch, stop all its "
+                + "nodes and holders, empty the data directories of all nodes, start them, and repeat this command")
     case .ambiguous:
         throw CommandError(
             .wrongCluster, "the endpoints belong to different clusters or lists of nodes; give those of one cluster")
     case .sharedName(let name):
         throw CommandError(
             .wrongCluster,
-            "no cluster was founded: several nodes call themselves \(name). Give each node a name of its own, and list "
-                + "all names in --nodes")
-    case .notFounded(let reason?):
-        throw CommandError(.notReady, "no cluster was founded: \(reason). Correct that, and repeat this command")
-    case .notFounded(nil):
+            "no cluster was initialized: several nodes call themselves \(name). Give each node a name of its own, "
+                + "and list all names in --nodes")
+    case .notInitialized(let reason?):
+        throw CommandError(.notReady, "no cluster was initialized: \(reason). Correct that, and repeat this command")
+    case .notInitialized(nil):
         let list = initializer.endpoints.joined(separator: ", ")
-        throw CommandError(.unreachable, "no cluster was founded: no node answers at \(list); start the nodes first")
+        throw CommandError(
+            .unreachable, "no cluster was initialized: no node answers at \(list); start the nodes first")
     case .unknown:
         throw CommandError(
             .outcomeUnknown,
-            "the cluster may have been founded, but no node is ready after \(formatDuration(timeout)); check that all "
-                + "nodes run, and repeat this command")
+            "the cluster may have been initialized, but no node is ready after \(formatDuration(timeout)); "
+                + "check that all nodes run, and repeat this command")
     }
 }
 

@@ -84,7 +84,7 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
 
 extension Declaration {
     /// Set to 1 by `leasehold dev` and by tests, whose new nodes no other cluster declares.
-    static var foundsAtOnceVariable: String { "LEASEHOLD_SERVE_FOUND_AT_ONCE_FOR_TESTS" }
+    static var initializesAtOnceVariable: String { "LEASEHOLD_SERVE_INIT_AT_ONCE_FOR_TESTS" }
 }
 
 extension Flag {
@@ -103,7 +103,9 @@ extension Arguments {
         }
         if text("listen-http") == "off" { setText("listen-http", to: nil) }
         var declaration = Declaration(own: own.node, list: list)
-        if CurrentProcess.environment(Declaration.foundsAtOnceVariable) == "1" { declaration.foundingDelay = .zero }
+        if CurrentProcess.environment(Declaration.initializesAtOnceVariable) == "1" {
+            declaration.initializationDelay = .zero
+        }
         declaration.stopWait = try duration("stop-wait") ?? .zero
         guard declaration.stopWait <= .seconds(3_600) else { throw CommandError(.usage, "--stop-wait takes up to 1h") }
         return declaration

@@ -38,9 +38,10 @@ extension Subcommand {
         details: """
             Run the same line on every machine: leasehold serve --nodes a.example,b.example,c.example --tls DIR. A name is
             HOST[:PORT[:HTTP_PORT]]. Clients connect to PORT (default 7401), other nodes to PORT+100, and HTTP clients to
-            HTTP_PORT (default PORT+200). When all nodes run, found the cluster once with leasehold init. From then on, it
-            adds and removes nodes to match the list, and replaces a node that has lost its data. If the list is in the
-            file of --config, a running node notices changes. leasehold status shows what the cluster does or waits for.
+            HTTP_PORT (default PORT+200). When all nodes run, initialize the cluster once with leasehold init. From then
+            on, it adds and removes nodes to match the list, and replaces a node that has lost its data. If the list is
+            in the file of --config, a running node notices changes. leasehold status shows what the cluster does or
+            waits for.
 
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
 
@@ -52,7 +53,8 @@ extension Subcommand {
             clock. With --check, these are errors. The command then changes nothing, so the node may be running.
 
             The first token of a new cluster comes from the wall clock of the node whose name sorts first, so that it is
-            above the tokens of earlier clusters. No cluster is founded while that clock is before 2020 or after 2106.
+            above the tokens of earlier clusters. No cluster is initialized while that clock is before 2020 or after
+            2106.
 
             Nodes and clients connect to the names. Behind a port mapping, a name has the outer port, and --listen-client,
             --listen-peer and --listen-http have the inner ones.

@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// The record that an empty node has seen a cluster. Its directory never takes part in founding another one.
+/// The record that an empty node has seen a cluster. Its directory never takes part in initializing another one.
 ///
 /// The record is an empty file with the cluster's ID in its name, so a crash cannot tear it. It outlives a
 /// ``DirectoryReplacement``.

@@ -16,11 +16,11 @@ package enum ReplicaMark: UInt8, CoverageMark {
     // MARK: Declared nodes
 
     /// A declared node stored the first entry of a new cluster.
-    case declaredClusterFounded
+    case declaredClusterInitialized
     /// An empty node recorded that it has seen a cluster.
     case seenClusterRecorded
     /// Such a record prevented a new cluster.
-    case foundingRefused
+    case initializationRefused
     /// A leader added a declared node as a learner.
     case declaredNodeAdded
     /// A leader promoted a declared learner.

@@ -45,7 +45,7 @@ struct Automation: Sendable {
     private(set) var mayBootstrap = false
     /// The first cluster that this node has seen while its directory was empty.
     var seenCluster: ClusterID?
-    /// The first entry of the cluster that this node founds, until it is durable.
+    /// The first entry of the cluster that this node initializes, until it is durable.
     var firstEntry: BootstrapEntry?
     private(set) var stopWait: StopWait?
     /// When decisions are made next.
@@ -133,7 +133,7 @@ struct Automation: Sendable {
         case .stay: reportAsFollower(enrollment.own, context, &output)
         case .awaitInitialization:
             #if PLANTED_BUGS
-            if planted(.clusterFoundedWithoutInit), enrollment.isFoundingConfirmed(since: .zero) {
+            if planted(.clusterInitializedWithoutInit), enrollment.isInitializationConfirmed(since: .zero) {
                 return (try? createFirstEntry(seed: random.next(), context)).map { adopt($0, &output) }
             }
             #endif
@@ -187,7 +187,7 @@ struct Automation: Sendable {
     ) -> AutomationAction {
         let role =
             next.cluster == .uninitialized
-            ? "the changed list makes this founder node \(next.identity.node)"
+            ? "the changed list gives this empty node the ID \(next.identity.node)"
             : "cluster \(next.cluster) has added this node as learner \(next.identity.node)"
         let owner = "node \(context.identity.node) of cluster \(context.cluster)"
         let old = next.keepsCurrent ? "; the data of \(owner) moves to \(DirectoryReplacement.previous)/" : ""

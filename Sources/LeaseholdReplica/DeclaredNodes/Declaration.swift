@@ -40,7 +40,7 @@ package struct NodeList: Hashable, Sendable {
 
     package func contains(_ peerAddress: String) -> Bool { names.contains { $0 == peerAddress } }
 
-    /// The ID that a node gets if these nodes found a cluster.
+    /// The ID that a node gets if these nodes initialize a cluster.
     func founderID(of peerAddress: String) -> NodeID? {
         names.firstIndex { $0 == peerAddress }.map { NodeID(UInt64($0 + 1)) }
     }
@@ -53,9 +53,9 @@ package struct Declaration: Sendable {
     package var list: NodeList
     /// How long a voter that was asked to stop keeps serving while the live majority needs it.
     package var stopWait = Nanoseconds.zero
-    /// How long a node runs before it takes part in founding a cluster. In that time, an existing cluster that declares
-    /// the node dials it several times.
-    package var foundingDelay = Nanoseconds.seconds(3)
+    /// How long a node runs before it takes part in initializing a cluster. In that time, an existing cluster that
+    /// declares the node dials it several times.
+    package var initializationDelay = Nanoseconds.seconds(3)
     /// How often the node makes its decisions. A longer interval makes simulated time cheaper for a cluster of one.
     package var checkInterval = AutomationTimes.checkInterval
     /// The ``Replica/addressHints`` of the last run. In a rolling restart, DNS caches may have old addresses of all nodes.
@@ -66,13 +66,13 @@ package struct Declaration: Sendable {
         self.list = list
     }
 
-    /// Declares a cluster of one node, which can be founded at once. See ``Replica/initializeAlone(now:)``.
+    /// Declares a cluster of one node, which can be initialized at once. See ``Replica/initializeAlone(now:)``.
     package init(alone own: DeclaredNode) {
         self.init(own: own, list: NodeList(only: own))
-        foundingDelay = .zero
+        initializationDelay = .zero
     }
 
-    /// The ID of an empty data directory. It only counts if this node founds a cluster.
+    /// The ID of an empty data directory. It only counts if this node initializes a cluster.
     package var provisionalID: NodeID { list.founderID(of: own.peerAddress) ?? NodeID(1) }
 }
 

@@ -12,7 +12,7 @@ struct Enrollment {
     enum Decision: Hashable {
         /// The node stays what it is.
         case stay
-        /// All declared nodes are empty and agree. Only `leasehold init` founds their cluster.
+        /// All declared nodes are empty and agree. Only `leasehold init` initializes their cluster.
         case awaitInitialization
         /// This node is a founder, and stores the first entry.
         case found(BootstrapEntry)
@@ -36,7 +36,7 @@ struct Enrollment {
     /// See ``Objections/copies``.
     var copies: [Incarnation] = []
 
-    /// How old the responses may be from which a cluster is founded. A directory may be wiped at any time.
+    /// How old the responses may be from which a cluster is initialized. A directory may be wiped at any time.
     static let maxConfirmationAge = Nanoseconds.seconds(2)
 
     /// How long a member has to be without a leader before another node can prove its removal. An election is shorter.
@@ -85,7 +85,7 @@ struct Enrollment {
     /// Whether this node may take part in a bootstrap.
     var mayBootstrap: Bool {
         own.cluster == .uninitialized && declaration.list.contains(own.peerAddress)
-            && nodeWithData == nil && own.seenCluster == .uninitialized && uptime >= declaration.foundingDelay
+            && nodeWithData == nil && own.seenCluster == .uninitialized && uptime >= declaration.initializationDelay
     }
 
     // MARK: Empty directories
@@ -152,9 +152,9 @@ struct Enrollment {
         return .awaitInitialization
     }
 
-    // MARK: Founding
+    // MARK: Initialization
 
-    /// The response to `leasehold init` at an empty node. Nil if this node founds the cluster now.
+    /// The response to `leasehold init` at an empty node. Nil if this node initializes the cluster now.
     ///
     /// Only the first node of the list does that, so concurrent commands cannot create two first entries.
     func response(to request: InitializeRequest) -> InitializeResponse? {
@@ -172,11 +172,11 @@ struct Enrollment {
         guard let ticket = request.ticket, ticket.process == own.process, ticket.issuedAt <= now,
             now - ticket.issuedAt <= AutomationTimes.ticketLifetime
         else { return .confirm(InitializeRequest.Ticket(process: own.process, issuedAt: now)) }
-        return isFoundingConfirmed(since: ticket.issuedAt) ? nil : .confirm(ticket)
+        return isInitializationConfirmed(since: ticket.issuedAt) ? nil : .confirm(ticket)
     }
 
     /// Whether all other declared nodes have agreed, in responses to requests that were sent at this time or later.
-    func isFoundingConfirmed(since start: MonotonicTime) -> Bool {
+    func isInitializationConfirmed(since start: MonotonicTime) -> Bool {
         declaration.list.names.allSatisfy { name in
             if name == own.peerAddress { return true }
             guard let contact = discovery.contact(named: name), let answered = contact.answered else {

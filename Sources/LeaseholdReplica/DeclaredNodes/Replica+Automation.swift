@@ -105,7 +105,7 @@ extension Replica {
         }
     }
 
-    // MARK: Founding a cluster
+    // MARK: Initializing a cluster
 
     mutating func handleInitializeRequest(
         _ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
@@ -115,7 +115,8 @@ extension Replica {
         }
         let (caller, usesTLS) = (Identity(identity) ?? .anonymous, protection.certificateEnds != nil)
         if !isInitialized, !automation.value.allowsInitialization(by: caller, usesTLS: usesTLS) {
-            let message = "founding a cluster needs the certificate of an administrator, or --config of a declared node"
+            let message =
+                "initializing a cluster needs the certificate of an administrator, or --config of a declared node"
             return refuseRequest(requester, with: Refusal(.denied, message: message))
         }
         let (header, response) = (responseHeader(for: requester, .initialization), initialize(request, now: now))

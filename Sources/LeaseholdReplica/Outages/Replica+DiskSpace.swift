@@ -64,7 +64,7 @@ extension Replica {
         if planted(.fullLeaderRefuses) { return }
         #endif
         func isEligible(_ peer: PeerProgress) -> Bool {
-            // A leader with free space gives way only to a voter that may reach a majority with free space.
+            // A leader with free space steps down only for a voter that may reach a majority with free space.
             let reached = verdict[peer.id].links.filter { verdict[$0].defect != .diskLow } + [peer.id]
             // A voter that lags would have to catch up first. Until then nothing could be proposed.
             return peer.isCaughtUp && (isLow || raft.membership.isQuorum { reached.contains($0) })

@@ -10,7 +10,7 @@ extension Replica {
     mutating func handleBootstrapEntryStored(now: TimeReading) {
         bootstrap.persist = nil
         // A node that is stopping takes no further part. Its next start finds the entry.
-        guard stopState == .running, let entry = automation.value.finishFounding() else { return }
+        guard stopState == .running, let entry = automation.value.finishInitialization() else { return }
         startConsensus(with: entry, now: now)
         // The requests pass the entry on to the other founders.
         let context = automationContext(at: now)

@@ -12,7 +12,7 @@ extension CertificateFolder {
             throw error(
                 in: Self.authoritiesName,
                 "it contains no CA with the URI \(Certificate.authorityURI), which can identify nodes; add the certificate "
-                    + "of the CA that signs them, also if it is an intermediate, or use leasehold cert create")
+                    + "of the CA that signs them, even if it is an intermediate, or use leasehold cert create")
         }
         if let own = dialing.certificate {
             let names = own.uris.compactMap { String(decoding: $0, as: UTF8.self).removingPrefix("leasehold:") }

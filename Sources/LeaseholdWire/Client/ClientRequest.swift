@@ -45,7 +45,7 @@ package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     case jobs = 21
     /// Reads the assignment of a partition group, or waits for its change: ``AssignmentRequest``.
     case assignment = 22
-    /// Founds a cluster of empty nodes: ``InitializeRequest``.
+    /// Initializes a cluster of empty nodes: ``InitializeRequest``.
     case initialize = 23
 
     /// Whether a follower may forward the operation to the leader.

@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// Asks the declared nodes to found a cluster. `leasehold init` repeats it until it has a result.
+/// Asks the declared nodes to initialize a cluster. `leasehold init` repeats it until it has a result.
 ///
 ///     | has ticket u8 | process u64 | issued at u64 | optional fields |
 package struct InitializeRequest: Hashable, Sendable {
@@ -65,10 +65,10 @@ package enum InitializeResponse: Hashable, Sendable {
     /// This node or a declared one belongs to a cluster.
     case exists(ClusterID, isReady: Bool)
     /// This node stores the first entry of a new cluster. A crash can still undo that.
-    case founding(ClusterID)
+    case initializing(ClusterID)
     /// Nothing prevents a new cluster. Repeat the request with this ticket.
     case confirm(InitializeRequest.Ticket)
-    /// Only the first node of the list founds a cluster.
+    /// Only the first node of the list initializes a cluster.
     case redirect(clientAddress: String)
     /// A condition does not hold now.
     case wait(String)
@@ -81,7 +81,7 @@ package enum InitializeResponse: Hashable, Sendable {
             bytes.append(1)
             bytes.append(cluster: cluster)
             bytes.append(flag: isReady)
-        case .founding(let cluster):
+        case .initializing(let cluster):
             bytes.append(2)
             bytes.append(cluster: cluster)
         case .confirm(let ticket):
@@ -113,7 +113,7 @@ package enum InitializeResponse: Hashable, Sendable {
         var reader = ByteReader(body)
         switch try reader.byte() {
         case 1: self = .exists(try reader.cluster(), isReady: try reader.flag())
-        case 2: self = .founding(try reader.cluster())
+        case 2: self = .initializing(try reader.cluster())
         case 3: self = .confirm(try InitializeRequest.Ticket(decoding: &reader))
         case 4: self = .redirect(clientAddress: try reader.shortText(upTo: WireLimits.addressBytes))
         case 5: self = .wait(try reader.longText(upTo: WireLimits.messageBytes))

@@ -24,7 +24,7 @@ public struct BootstrapEntry: Hashable, Sendable {
 
     /// Creates the entry. Its log time is zero.
     /// - Parameters:
-    ///   - membership: The founding members.
+    ///   - membership: The initial members.
     ///   - index: The cluster's first index.
     ///   - wallTime: The time from which the index was taken. A restore compares the two.
     ///   - applicationVersion: The version at which the application begins.
@@ -51,7 +51,7 @@ public struct BootstrapEntry: Hashable, Sendable {
     /// So the tokens of a reinstalled cluster are above those of the previous one (trap 45).
     /// - Throws: If the clock is obviously wrong.
     public init(
-        founding membership: Membership, at time: WallTime, applicationVersion: UInt64 = 1
+        initializing membership: Membership, at time: WallTime, applicationVersion: UInt64 = 1
     ) throws(BootstrapClockError) {
         guard !time.isUnset else { throw .unset }
         guard LogIndex(ticksAt: time) <= .maxFirst else { throw .tooFarAhead }

@@ -126,7 +126,7 @@ def test_nodes_do_not_inherit_the_settings_of_a_real_node(stage, monkeypatch):
     Dev(stage.binary, 1, base, stage.directory, "1", "--port", str(base + 1)).stop()
 
 
-def test_cluster_is_founded_again_after_all_its_directories_were_deleted(stage, dev):
+def test_cluster_is_initialized_again_after_all_its_directories_were_deleted(stage, dev):
     cluster = dev.line.value(STATUS, "status")["cluster"]
     dev.stop()
     for number in (1, 2, 3):

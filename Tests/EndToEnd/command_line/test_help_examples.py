@@ -160,7 +160,7 @@ def test_example_of_dev_starts_five_nodes(stage):
         assert voters(line) == [1, 2, 3, 4, 5]
 
 
-def test_example_of_serve_founds_a_cluster(stage):
+def test_example_of_serve_initializes_a_cluster(stage):
     port = free_base() + 1
     line = CommandLine(stage.binary, f"127.0.0.1:{port}")
     with running(stage, line, "serve", {"7801": port}) as (shell, log):

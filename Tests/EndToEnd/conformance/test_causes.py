@@ -154,8 +154,8 @@ def settings(module_stage, shared_cluster, secure):
     stage, plain = module_stage, shared_cluster
     defaults, minority = default_settings(stage), start_minority(stage, "minority")
     known_at = time.monotonic() + OUTAGE_DELAY
-    unfounded = Cluster(stage, "unfounded", http=True)
-    for node in unfounded.nodes.values():
+    uninitialized = Cluster(stage, "uninitialized", http=True)
+    for node in uninitialized.nodes.values():
         node.start()
     full, foreign = start_full(stage), f"{create(stage, 'foreign')}/admin-ana"
     Caller(plain.nodes[1].http_address).post("acquire", name=NAME, ttl="1h")
@@ -163,7 +163,7 @@ def settings(module_stage, shared_cluster, secure):
     with closed_port() as closed, dropping_port() as dropping, answering("127.0.0.1:0", as_later_version) as later:
         dead = one_port(closed), one_port(dropping)
         found = defaults | {
-            "no init": at(unfounded.endpoints),
+            "no init": at(uninitialized.endpoints),
             "no majority": at(minority.endpoints),
             "nothing listens": at(one_port(closed), subjects=[[closed]]),
             "packets dropped": at(one_port(dropping), subjects=[[dropping]]),
@@ -180,11 +180,11 @@ def settings(module_stage, shared_cluster, secure):
             "held, no wait": at(plain.endpoints),
             "only dead endpoints": at(*dead, subjects=[[closed]]),
             "dead endpoints and no majority": at(minority.running[0].client_address, *dead),
-            "dead endpoints and no init": at(unfounded.addresses[0], *dead),
+            "dead endpoints and no init": at(uninitialized.addresses[0], *dead),
             "dead endpoints and a node that needs TLS": at(secure.endpoints, *dead),
             "dead endpoints and another version": at(one_port(later), *dead),
         }
-        for node in unfounded.nodes.values():
+        for node in uninitialized.nodes.values():
             wait_for(lambda node=node: node.said(), TIMEOUT, "the start of a node")
         time.sleep(max(0, known_at - time.monotonic()))
         yield found
@@ -362,7 +362,7 @@ def test_rule09_every_standby_warns_and_waits_at_the_default_endpoints(lab, name
 @pytest.mark.for_run
 @pytest.mark.timeout(150)
 def test_rule09_standby_repeats_its_warning_after_a_change_and_every_minute(lab):
-    lab.cluster = Cluster(lab.stage, "unfounded", nodes=1, http=True)
+    lab.cluster = Cluster(lab.stage, "uninitialized", nodes=1, http=True)
     messages = start_standby(lab, LEASEHOLD_ENDPOINTS=lab.cluster.endpoints).driver.messages
 
     def time_of_warning(number, seconds):

@@ -154,7 +154,7 @@ def test_rule21_candidate_moves_to_a_reinstalled_cluster(lab):
     node = lab.cluster.nodes[1]
     node.kill()
     shutil.rmtree(node.data)
-    lab.cluster.is_founded = False
+    lab.cluster.is_initialized = False
     lab.cluster.start()
     call.started(2, seconds=45)
 

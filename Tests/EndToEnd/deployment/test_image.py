@@ -128,5 +128,5 @@ def test_containers_of_docker_run_form_a_cluster_with_tls(stage, lan, containers
         start(stage, machine.address, command)
     execute = [*machine.prefix, *containers.runc, "exec", name]
     wait_for(lambda: processes.run([*execute, "leasehold", "version"], 60)[0] == 0, 60, "the last container", 0.2)
-    assert "founded cluster" in succeed([*execute, *block(PAGE, "docker exec").split()[3:]])
+    assert "initialized cluster" in succeed([*execute, *block(PAGE, "docker exec").split()[3:]])
     wait_for(lambda: processes.run([*execute, "leasehold", "node", "health", "--ready"], 60)[0] == 0, 60, "readiness", 0.2)

@@ -290,6 +290,6 @@ def test_reinstallation_finds_the_cluster_in_the_volumes(release):
     before = release.status()
     release.shell("helm uninstall leasehold")
     wait_for(lambda: not release.pods(), TIMEOUT, "the end of the pods", 5)
-    release.install(founds=False)
+    release.install(initializes=False)
     after = release.wait_until_settled(3)
     assert (after["cluster"], identities(after)) == (before["cluster"], identities(before))

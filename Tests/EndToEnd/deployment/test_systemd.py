@@ -159,7 +159,7 @@ def machines(prepared, operator):
     for machine in machines:
         # This returns on the first machine, although the others have not started yet.
         machine.shell(block(PAGE, "systemctl enable"))
-    assert "founded cluster" in machines[1].shell(block(PAGE, "leasehold init"))
+    assert "initialized cluster" in machines[1].shell(block(PAGE, "leasehold init"))
     for machine in machines:
         wait_until_ready(machine)
     operator.shell(block(PAGE, "status --check") + block(PAGE, "rule add"))
@@ -394,8 +394,8 @@ def test_same_line_on_every_machine_forms_a_cluster(prepared, operator):
     for machine in prepared:
         machine.start(block(NODES_PAGE, "leasehold serve"))
     on_a_node, elsewhere = block(NODES_PAGE, "leasehold init").splitlines()
-    assert "founded cluster" in operator.shell(elsewhere)
-    assert "founded cluster" not in prepared[0].shell(on_a_node)
+    assert "initialized cluster" in operator.shell(elsewhere)
+    assert "initialized cluster" not in prepared[0].shell(on_a_node)
     operator.shell(AS_ADMINISTRATOR)
     wait_for(lambda: block(NODES_PAGE, "automation idle") in operator.shell("leasehold status || true"), 60, "three voters", 1)
 

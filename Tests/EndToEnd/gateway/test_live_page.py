@@ -274,7 +274,7 @@ def test_page_shows_a_lost_leader_a_lost_majority_and_their_return(cluster, node
     assert page.locator("#events li").count() <= 180, "events on the page"
 
 
-def test_page_names_init_before_the_cluster_is_founded(stage, browser):
+def test_page_names_init_before_the_cluster_is_initialized(stage, browser):
     cluster, page = Cluster(stage, "new", http=True), new_page(browser)
     for node in cluster.nodes.values():
         node.start()

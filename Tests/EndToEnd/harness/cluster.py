@@ -135,7 +135,7 @@ class Cluster:
     """
 
     #: Added to the environment of the nodes. This saves three seconds for each cluster.
-    variables = {"LEASEHOLD_SERVE_FOUND_AT_ONCE_FOR_TESTS": "1"}
+    variables = {"LEASEHOLD_SERVE_INIT_AT_ONCE_FOR_TESTS": "1"}
 
     def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, rule="client/* hold", base=None, **options):
         self.identity, self.http, self.lan, self.rule = identity, http, lan, rule
@@ -145,7 +145,7 @@ class Cluster:
         self.directory = f"{stage.directory}/{name}"
         os.makedirs(self.directory)
         self.nodes = {number: Node(self, number) for number in range(1, nodes + 1)}
-        self.is_founded = False
+        self.is_initialized = False
         self.declare(*self.nodes)
         self._clients = []
         stage.clusters.append(self)
@@ -158,11 +158,11 @@ class Cluster:
 
     def init(self):
         """Runs `leasehold init`, and returns its result."""
-        self.is_founded = True
+        self.is_initialized = True
         endpoints = ",".join(node.client_address for node in self.declared)
         line = CommandLine(self.binary, endpoints, LEASEHOLD_TLS=str(self.identity or ""))
         result = line.value(None, "init", seconds=60)
-        if self.identity and self.rule and result["founded"]:
+        if self.identity and self.rule and result["initialized"]:
             line.value(None, "rule", "add", *self.rule.split(), "--timeout", "50s", seconds=60)
         return result
 
@@ -184,10 +184,10 @@ class Cluster:
         return client
 
     def start(self, **other):
-        """Starts all nodes, and waits until they follow one leader. The first call founds the cluster."""
+        """Starts all nodes, and waits until they follow one leader. The first call initializes the cluster."""
         for node in self.nodes.values():
             node.start(**other)
-        if not self.is_founded:
+        if not self.is_initialized:
             self.init()
         return self.ready()
 

@@ -25,11 +25,11 @@ class DeclaredCluster(Cluster):
         self.line = CommandLine(self.binary, endpoints, LEASEHOLD_TLS=self.identity)
 
     def start(self, **other):
-        """Starts the declared nodes that are stopped, founds the cluster once, and waits until they are the voters."""
+        """Starts the declared nodes that are stopped, initializes the cluster once, and waits until they are the voters."""
         for node in self.declared:
             if not node.is_running:
                 node.start(**other)
-        if not self.is_founded:
+        if not self.is_initialized:
             self.init()
         return self.settle()
 

@@ -102,11 +102,11 @@ class Release:
         """Runs the block of the guide with these words. Returns its output."""
         return self.shell(self.text(words, replacements))
 
-    def install(self, values="", founds=True):
+    def install(self, values="", initializes=True):
         flags = f"--set image.tag={self.tag},podLabels.test={self.namespace} {values}"
         self.follow("helm install", {"--set image.repository=registry.example.com/leasehold": flags})
-        if founds:
-            assert "founded cluster" in self.follow("leasehold init")
+        if initializes:
+            assert "initialized cluster" in self.follow("leasehold init")
         else:
             self.shell("kubectl rollout status statefulset/leasehold")
 

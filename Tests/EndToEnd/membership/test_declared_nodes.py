@@ -36,7 +36,7 @@ def test_init_needs_all_nodes_and_equal_lists(declared):
     third.declare(1, 2, 3)
     # The command that has failed is not stored.
     first.await_log("run leasehold init once")
-    assert declared.init()["founded"]
+    assert declared.init()["initialized"]
     assert ids(declared.settle()) == [1, 2, 3]
     summary = "3 nodes declared, 3 voters; tolerates 1 failure\nautomation idle"
     wait_for(lambda: summary in declared.line.table("status"), 30, "the summary in the status")

@@ -1,4 +1,4 @@
-"""`leasehold init`: nothing else founds a cluster, and it founds none beside one that a node has seen."""
+"""`leasehold init`: nothing else initializes a cluster, and it initializes none beside one that a node has seen."""
 
 import signal
 from concurrent.futures import ThreadPoolExecutor
@@ -31,21 +31,21 @@ def test_init_needs_an_administrator_or_the_configuration_of_a_node(stage, decla
         anonymous.failure(77, "denied", "init", "--tls", f"{declared.certificates}/{identity}")
 
     result = CommandLine(stage.binary, "").value(None, "init", "--config", declared.nodes[3].config)
-    assert result == {"cluster": declared.settle()["cluster"], "founded": True, "ready": True}
+    assert result == {"cluster": declared.settle()["cluster"], "initialized": True, "ready": True}
     assert declared.line.table("init") == f"cluster {result['cluster']} already exists; nothing was changed\n"
 
 
-def test_concurrent_commands_at_different_nodes_found_one_cluster(declared):
+def test_concurrent_commands_at_different_nodes_initialize_one_cluster(declared):
     with ThreadPoolExecutor() as pool:
         runs = [pool.submit(declared.line.value, None, "init", "--endpoints", node.client_address) for node in declared.declared]
         for node in declared.declared:
             node.start()
     results = [run.result() for run in runs]
     assert {result["cluster"] for result in results} == {declared.settle()["cluster"]}
-    assert sum(result["founded"] for result in results) <= 1
+    assert sum(result["initialized"] for result in results) <= 1
 
 
-def test_lost_disk_and_changed_list_found_no_second_cluster(declared):
+def test_lost_disk_and_changed_list_initialize_no_second_cluster(declared):
     """The list a,b,c becomes c,d,e. Then c loses its disk, while a and b are silent and keep their majority."""
     old = declared.start()["cluster"]
     declared.line.value(None, "acquire", "boss", "--ttl", "10m")
@@ -65,7 +65,7 @@ def test_lost_disk_and_changed_list_found_no_second_cluster(declared):
 
     c.await_log(f"waits for a node of cluster {old}")
     refusal = declared.line.failure(78, "wrong_cluster", "init", "--endpoints", c.client_address)
-    assert f"has seen cluster {old}" in refusal["message"] and "To start afresh" in refusal["message"]
+    assert f"has seen cluster {old}" in refusal["message"] and "To start from scratch" in refusal["message"]
     assert declared.line.run("acquire", "boss", "--endpoints", c.client_address, "--timeout", "1s")[0] == 69
     for node in (a, b):
         node.process.send_signal(signal.SIGCONT)
@@ -77,7 +77,7 @@ def test_lost_disk_and_changed_list_found_no_second_cluster(declared):
     declared.declare(3, 4, 5)
     for node in (c, d, e):
         node.start()
-    assert declared.init()["founded"]
+    assert declared.init()["initialized"]
 
 
 @pytest.mark.parametrize("names", [[3], [3, 4, 5]], ids=["alone", "together"])

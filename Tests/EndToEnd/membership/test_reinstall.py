@@ -7,7 +7,7 @@ def delete_data(cluster):
     for node in cluster.nodes.values():
         node.kill()
         shutil.rmtree(node.data)
-    cluster.is_founded = False
+    cluster.is_initialized = False
 
 
 def test_reinstalled_cluster_continues_above_the_old_tokens(cluster):

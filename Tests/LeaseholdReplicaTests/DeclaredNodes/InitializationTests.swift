@@ -15,7 +15,7 @@ final class InitializationTests: XCTestCase {
         InitializeRequest.Ticket(process: scene.own.process, issuedAt: DeclaredScene.now + offset)
     }
 
-    /// Nil if the node founds the cluster.
+    /// Nil if the node initializes the cluster.
     private func respond(
         _ scene: DeclaredScene, _ ticket: InitializeRequest.Ticket?, after delay: Nanoseconds = .zero
     ) -> InitializeResponse? {
@@ -25,7 +25,7 @@ final class InitializationTests: XCTestCase {
         ).response(to: InitializeRequest(ticket: ticket))
     }
 
-    func testFoundingNeedsACurrentTicketOfThisProcess() {
+    func testInitializationNeedsACurrentTicketOfThisProcess() {
         XCTAssertNil(respond(scene, ticket()))
         var foreign = ticket()
         foreign.process = Incarnation(5)
@@ -34,7 +34,7 @@ final class InitializationTests: XCTestCase {
         }
     }
 
-    func testFoundingNeedsRecentAgreementAfterTheTicket() {
+    func testInitializationNeedsRecentAgreementAfterTheTicket() {
         let later = ticket(at: .milliseconds(1))
         XCTAssertEqual(respond(scene, later, after: .seconds(1)), .confirm(later))
         XCTAssertEqual(respond(scene, ticket(), after: .seconds(3)), .confirm(ticket()))
@@ -43,7 +43,7 @@ final class InitializationTests: XCTestCase {
         XCTAssertEqual(respond(stopping, ticket()), .confirm(ticket()))
     }
 
-    func testNodeThatHasJustStartedNeitherFoundsNorAgrees() {
+    func testNodeThatHasJustStartedNeitherInitializesNorAgrees() {
         let enrollment = Enrollment(
             declaration: Declaration(own: Self.own, list: scene.list), own: scene.own, uptime: .seconds(2),
             leaderless: .zero, discovery: scene.discovery, now: DeclaredScene.now)
@@ -64,7 +64,7 @@ final class InitializationTests: XCTestCase {
         XCTAssertEqual(respond(DeclaredScene(list: "0ab"), ticket()), .redirect(clientAddress: "client-0"))
     }
 
-    func testWithTLSOnlyAdministratorsAndDeclaredNodesFound() {
+    func testWithTLSOnlyAdministratorsAndDeclaredNodesInitialize() {
         let cases: [(name: String, isAllowed: Bool)] = [
             ("admin/ana", true), ("node", true), ("node/b.example", true), ("node/d.example", false), ("node/1", false),
             ("client/worker", false), ("", false),
@@ -85,26 +85,27 @@ final class InitializationTests: XCTestCase {
         return node.replica.initialize(InitializeRequest(ticket: ticket), now: node.now)
     }
 
-    func testInterruptedFoundingIsNotReportedAndCanBeRepeated() throws {
+    func testInterruptedInitializationIsNotReportedAndCanBeRepeated() throws {
         let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
-        var node = try SingleNode(founds: false) { $0.declaration = declaration }
+        var node = try SingleNode(initializes: false) { $0.declaration = declaration }
         node.isDiskWorking = false
         let response = confirm(at: &node)
-        XCTAssertEqual(response, .founding(node.replica.cluster))
+        XCTAssertEqual(response, .initializing(node.replica.cluster))
         let report = node.replica.automation.value.ownReport(node.replica.automationContext(at: node.now))
         XCTAssertEqual(report.cluster, .uninitialized)
         XCTAssertFalse(report.mayBootstrap)
 
-        node = try SingleNode(founds: false, on: node.disk) { $0.declaration = declaration }
+        node = try SingleNode(initializes: false, on: node.disk) { $0.declaration = declaration }
         XCTAssertFalse(node.replica.isInitialized)
         let responses = [confirm(at: &node), confirm(at: &node)]
         let isReady = node.now.monotonic < node.replica.readyUntil
-        XCTAssertEqual(responses, [.founding(node.replica.cluster), .exists(node.replica.cluster, isReady: isReady)])
+        XCTAssertEqual(
+            responses, [.initializing(node.replica.cluster), .exists(node.replica.cluster, isReady: isReady)])
     }
 
-    func testUnsetClockFoundsNoCluster() throws {
+    func testUnsetClockInitializesNoCluster() throws {
         let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
-        var node = try SingleNode(founds: false) { ($0.declaration, $0.hasSmallTokens) = (declaration, false) }
+        var node = try SingleNode(initializes: false) { ($0.declaration, $0.hasSmallTokens) = (declaration, false) }
         let response = confirm(at: &node)
         assertContains("\(response)", "has never been set")
         XCTAssertFalse(node.replica.isInitialized)

@@ -51,8 +51,8 @@ extension FrameSamples {
         request(
             .followClaims, [FollowClaimsRequest(claims: [claim])], { $0.encode(into: &$1) }, { try .init(decoding: $0) }
         )
-        let foundings = [InitializeRequest(), InitializeRequest(ticket: ticket)]
-        request(.initialize, foundings, { $0.encode(into: &$1) }, { try .init(decoding: $0) })
+        let initializations = [InitializeRequest(), InitializeRequest(ticket: ticket)]
+        request(.initialize, initializations, { $0.encode(into: &$1) }, { try .init(decoding: $0) })
     }
 
     mutating func addReadRequests() {

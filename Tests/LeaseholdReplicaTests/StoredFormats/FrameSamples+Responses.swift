@@ -234,13 +234,13 @@ extension FrameSamples {
         tag(at: Self.responseBody)
         let followed: [FollowedClaims] = [.waiting(shortestTTL: .seconds(1)), .changed(nil), .changed(grant)]
         response(.followedClaims, followed, frame: { $0.encodeFrame($1, into: &$2) }, { try .init(decoding: $0) })
-        let foundings: [InitializeResponse] = [
-            .exists(cluster, isReady: true), .founding(cluster), .confirm(ticket), .redirect(clientAddress: "a:1"),
+        let initializations: [InitializeResponse] = [
+            .exists(cluster, isReady: true), .initializing(cluster), .confirm(ticket), .redirect(clientAddress: "a:1"),
             .wait("é"), .seen(cluster, by: "b:2"),
         ]
         let responder = InitializeResponder(name: "a:1", process: Incarnation(7))
         response(
-            .initialization, foundings, frame: { $0.encodeFrame($1, from: responder, into: &$2) },
+            .initialization, initializations, frame: { $0.encodeFrame($1, from: responder, into: &$2) },
             { try InitializeResponder.decode($0).1 })
         tag(at: Self.responseBody + 1 + responder.name.utf8.count + 8)
     }

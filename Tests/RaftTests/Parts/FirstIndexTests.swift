@@ -13,11 +13,11 @@ final class FirstIndexTests: XCTestCase {
     // MARK: The bootstrap
 
     func testIndexComesFromTheClockAndIsPartOfThePayload() throws {
-        let founded = try BootstrapEntry(founding: entry.membership, at: entry.header.wallTime)
-        XCTAssertEqual(founded, entry)
-        XCTAssertEqual(founded.header.term, Term(1))
-        XCTAssertEqual(founded.header.logTime, .zero)
-        let decoded = try BootstrapEntry(payload: founded.payload.span.bytes)
+        let initialized = try BootstrapEntry(initializing: entry.membership, at: entry.header.wallTime)
+        XCTAssertEqual(initialized, entry)
+        XCTAssertEqual(initialized.header.term, Term(1))
+        XCTAssertEqual(initialized.header.logTime, .zero)
+        let decoded = try BootstrapEntry(payload: initialized.payload.span.bytes)
         XCTAssertEqual(decoded, entry)
     }
 
@@ -27,7 +27,7 @@ final class FirstIndexTests: XCTestCase {
         ]
         forEachCase(cases) { seconds, error in
             assertThrows(error) {
-                try BootstrapEntry(founding: entry.membership, at: WallTime(seconds * 1_000_000_000))
+                try BootstrapEntry(initializing: entry.membership, at: WallTime(seconds * 1_000_000_000))
             }
         }
     }

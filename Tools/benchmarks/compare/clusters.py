@@ -139,7 +139,7 @@ class Leasehold(Cluster):
     library = "leasehold"
 
     def __init__(self, folder, name, program, has_slow_disks=False, lan=None, certificates=None, is_timed=False, **options):
-        """Unless the start `is_timed`, the nodes skip the founding delay."""
+        """Unless the start `is_timed`, the nodes skip the initialization delay."""
         self.name, self.program = name, os.path.abspath(program)
         self.version = version_of(self.program, "--version")
         if certificates:

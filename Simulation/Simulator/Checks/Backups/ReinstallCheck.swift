@@ -13,7 +13,7 @@ enum ReinstallCheck {
         let member = Member(
             id: node.id, peerAddress: "new:7501", clientAddress: "new:7401", incarnation: Incarnation(1))
         let entry = Membership(clusterID: ClusterID(high: 1, low: 1), members: [member], voters: [member.id])
-            .flatMap { try? BootstrapEntry(founding: $0, at: now.wall) }
+            .flatMap { try? BootstrapEntry(initializing: $0, at: now.wall) }
         let first = entry?.header.index ?? .zero
         world.findings.countEvaluation(of: .tokensAfterReinstall)
         guard first <= world.checks.committedIndex else { return }

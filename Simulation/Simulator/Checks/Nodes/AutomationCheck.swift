@@ -33,7 +33,7 @@ struct AutomationCheck {
         world.findings.countEvaluation(of: 43)
         if let cluster, cluster != own {
             world.violate(
-                43, by: node.label, "belongs to cluster \(own)", "cluster \(cluster) was founded before")
+                43, by: node.label, "belongs to cluster \(own)", "cluster \(cluster) was initialized before")
         }
         if cluster == nil { creator = node.processIndex }
         cluster = own

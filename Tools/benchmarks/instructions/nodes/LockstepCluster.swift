@@ -39,7 +39,7 @@ struct LockstepCluster {
         names = list.names
         for (index, node) in nodes.enumerated() {
             var (disk, declaration) = (InMemoryDisk(), Declaration(own: node, list: list))
-            declaration.foundingDelay = .zero
+            declaration.initializationDelay = .zero
             replicas.append(
                 try Replica.open(ReplicaConfiguration(declaration), disk: &disk, seed: UInt64(index + 1), now: now))
         }

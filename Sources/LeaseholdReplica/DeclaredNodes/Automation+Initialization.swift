@@ -3,8 +3,8 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// How `leasehold init` founds a cluster. Empty nodes never do that by themselves: they cannot tell a new installation
-/// from one whose volumes are lost or not mounted.
+/// How `leasehold init` initializes a cluster. Empty nodes never do that by themselves: they cannot tell a new
+/// installation from one whose volumes are lost or not mounted.
 extension Automation {
     static var initializationAdvice: String {
         "all declared nodes are empty. For a new cluster, run leasehold init once. If the cluster has run before, mount "
@@ -30,7 +30,7 @@ extension Automation {
 
     // MARK: Requests
 
-    /// Whether a caller may found the cluster. With TLS, that is an administrator or a declared node.
+    /// Whether a caller may initialize the cluster. With TLS, that is an administrator or a declared node.
     func allowsInitialization(by identity: Identity, usesTLS: Bool) -> Bool {
         if identity == .anonymous { return !usesTLS }
         return identity.kind == .administrator || declaration.list.names.contains { identity.mayBeNode(at: $0) }
@@ -45,7 +45,7 @@ extension Automation {
             return (.wait("\(declaration.own.peerAddress) waits for its disk to store the first entry"), nil)
         }
         if let response = enrollment(context).response(to: request) {
-            if case .seen = response { output.hit(.foundingRefused) }
+            if case .seen = response { output.hit(.initializationRefused) }
             if case .confirm = response { requestReports(olderThan: .zero, context, &output) }
             return (response, nil)
         }
@@ -54,7 +54,7 @@ extension Automation {
                 return (.wait("the declared nodes report invalid addresses; check --nodes and --node-name"), nil)
             }
             objections.skipStartWait()
-            return (.founding(entry.membership.clusterID), adopt(entry, &output))
+            return (.initializing(entry.membership.clusterID), adopt(entry, &output))
         } catch {
             let problem = error == .unset ? "has never been set" : "would give tokens above 2^52"
             let clock = "the clock of \(declaration.own.peerAddress)"
@@ -82,16 +82,16 @@ extension Automation {
         else { return nil }
         let level = reports.reduce(own.levels.supported) { min($0, max(1, $1.levels.supported)) }
         if hasSmallTokens { return BootstrapEntry(membership, applicationVersion: level) }
-        return try BootstrapEntry(founding: membership, at: context.time.wall, applicationVersion: level)
+        return try BootstrapEntry(initializing: membership, at: context.time.wall, applicationVersion: level)
     }
 
     /// Makes this node a founder. It decides nothing else until the entry is durable.
     mutating func adopt(_ entry: BootstrapEntry, _ output: inout TurnOutput) -> AutomationAction {
-        output.hit(.declaredClusterFounded)
+        output.hit(.declaredClusterInitialized)
         firstEntry = entry
         return .storeFirstEntry(entry)
     }
 
     /// Returns the first entry, which has become durable.
-    mutating func finishFounding() -> BootstrapEntry? { firstEntry.take() }
+    mutating func finishInitialization() -> BootstrapEntry? { firstEntry.take() }
 }

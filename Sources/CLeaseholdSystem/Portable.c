@@ -279,8 +279,9 @@ int32_t leasehold_signals_create(const int32_t *signals, int32_t count) {
     if (queue < 0) return queue;
     struct sigaction action = {.sa_handler = handle_signal, .sa_flags = SA_RESTART};
     sigemptyset(&action.sa_mask);
-    sigset_t handled;
+    sigset_t handled, blocked;
     sigemptyset(&handled);
+    sigemptyset(&blocked);
     for (int32_t index = 0; index < count; index++) {
         int32_t number = signals[index], pending = open_shared_pipe(&pending_signals[number]);
         if (pending < 0) {
@@ -289,8 +290,11 @@ int32_t leasehold_signals_create(const int32_t *signals, int32_t count) {
         }
         leasehold_poller_add(queue, pending, leasehold_event_readable, (uint64_t)number);
         sigaction(number, &action, NULL);
-        sigaddset(&handled, number);
+        // Unless these two are blocked, the kernel restarts a background process's call to its terminal without end.
+        bool is_terminal_access = number == SIGTTIN || number == SIGTTOU;
+        sigaddset(is_terminal_access ? &blocked : &handled, number);
     }
+    pthread_sigmask(SIG_BLOCK, &blocked, NULL);
     pthread_sigmask(SIG_UNBLOCK, &handled, NULL);
     return queue;
 }

@@ -24,6 +24,15 @@ extern char **environ;
 
 const char *leasehold_environment_entry(size_t index) { return environ == NULL ? NULL : environ[index]; }
 
+// Waits until the parent lets the program start. Returns false if the parent has died.
+static bool receive_permission(int report) {
+    char byte;
+    ssize_t length;
+    do length = read(report, &byte, 1);
+    while (length < 0 && errno == EINTR);
+    return length == 1;
+}
+
 // Runs in the child between fork and exec. Only async-signal-safe calls are allowed here.
 static void exec_child(const leasehold_spawn_options *options, pid_t parent, int report) {
     const int streams[3] = {options->input, options->output, options->error};
@@ -31,6 +40,7 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
         if (streams[target] >= 0 && dup2(streams[target], target) < 0) goto failed;
     }
     if (options->own_group && setpgid(0, 0) < 0) goto failed;
+    if (options->before_exec != NULL && !receive_permission(report)) _exit(127);
     // If the terminal has disappeared, the program still runs.
     if (options->terminal >= 0) leasehold_terminal_set_group(options->terminal, getpid());
     if (options->inherited_descriptor >= 0 && fcntl(options->inherited_descriptor, F_SETFD, 0) < 0) goto failed;
@@ -44,9 +54,6 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
 #else
     if (options->dies_with_parent && leasehold_start_parent_watch() < 0) goto failed;
 #endif
-    // The signal probe must be in the group before the program can handle a signal.
-    char byte;
-    while (options->signal_probe > 0 && read(report, &byte, 1) < 0 && errno == EINTR) {}
     // Blocked and ignored signals survive exec, but programs expect to start with the defaults.
     for (int number = 1; number < 32; number++) {
         int always_reset = number == SIGPIPE || number == SIGCHLD;
@@ -83,15 +90,20 @@ int32_t leasehold_spawn(const leasehold_spawn_options *options) {
     if (leasehold_is_ignored(SIGCHLD)) signal(SIGCHLD, SIG_DFL);
     pid_t parent = getpid();
     pid_t child = fork();
-    if (child == 0) exec_child(options, parent, report[1]);
+    if (child == 0) {
+        close(report[0]);
+        exec_child(options, parent, report[1]);
+    }
     int error = child < 0 ? errno : 0;
+    if (child > 0 && options->before_exec != NULL) {
+        // The child may not have created its group yet.
+        if (options->own_group) setpgid(child, child);
+        options->before_exec(child, options->context);
+        // This process still has the other end, so the write cannot raise SIGPIPE.
+        if (write(report[0], "", 1) != 1) kill(child, SIGKILL);
+    }
     close(report[1]);
     if (child > 0) {
-        if (options->signal_probe > 0) {
-            setpgid(child, child);
-            setpgid(options->signal_probe, child);
-            shutdown(report[0], SHUT_WR);
-        }
         // If exec succeeds, the socket closes without any data.
         ssize_t length;
         do length = read(report[0], &error, sizeof error);

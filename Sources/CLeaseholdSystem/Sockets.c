@@ -133,6 +133,17 @@ static int configure_socket(int descriptor) {
 }
 #endif
 
+int32_t leasehold_channel_create(int32_t ends[2]) {
+#ifndef LEASEHOLD_PORTABLE
+    return (int32_t)checked(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends));
+#else
+    if (socketpair(AF_UNIX, SOCK_STREAM, 0, ends) < 0) return -errno;
+    configure_socket(ends[0]);
+    configure_socket(ends[1]);
+    return 0;
+#endif
+}
+
 static int open_socket(int family) {
 #ifndef LEASEHOLD_PORTABLE
     return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -1,4 +1,4 @@
-// Supervision of descendants, the controlling terminal, and message channels between processes.
+// Supervision of descendants, and the controlling terminal.
 
 #include "Private.h"
 
@@ -38,6 +38,7 @@ int32_t leasehold_kill_group(int32_t group, int32_t signal) {
 
 int32_t leasehold_close_at_exec(int32_t descriptor) { return (int32_t)checked(fcntl(descriptor, F_SETFD, FD_CLOEXEC)); }
 int32_t leasehold_process_group(void) { return getpgrp(); }
+int32_t leasehold_set_process_group(int32_t child, int32_t group) { return (int32_t)checked(setpgid(child, group)); }
 int32_t leasehold_set_environment(const char *name, const char *value) {
     return (int32_t)checked(setenv(name, value, 1));
 }
@@ -51,12 +52,17 @@ int32_t leasehold_stop_group(void) {
     sigset_t stop, before;
     sigemptyset(&stop);
     sigaddset(&stop, SIGTSTP);
-    if (kill(0, SIGTSTP) < 0) return -errno;
+    // The handler of the portable backend would catch the signal.
+    struct sigaction handler;
+    sigaction(SIGTSTP, NULL, &handler);
+    if (handler.sa_handler != SIG_IGN) signal(SIGTSTP, SIG_DFL);
+    int32_t result = (int32_t)checked(kill(0, SIGTSTP));
     // The process stops here, unless its group is orphaned. The kernel does not stop orphaned groups, because nobody
     // could resume them.
     pthread_sigmask(SIG_UNBLOCK, &stop, &before);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return 0;
+    sigaction(SIGTSTP, &handler, NULL);
+    return result;
 }
 
 void leasehold_reserve_standard_streams(void) {
@@ -215,14 +221,6 @@ int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) {
     return count;
 }
 
-int32_t leasehold_channel_create(int32_t ends[2]) {
-    int descriptors[2];
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, descriptors) < 0) return -errno;
-    ends[0] = descriptors[0];
-    ends[1] = descriptors[1];
-    return 0;
-}
-
 int32_t leasehold_timer_create(void) {
     return (int32_t)checked(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
 }
@@ -243,6 +241,5 @@ int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) { retu
 int32_t leasehold_probe_supervision(void) { return -ENOSYS; }
 int32_t leasehold_start_signal_probe(void) { return -ENOSYS; }
 int32_t leasehold_is_pending(int32_t pid, int32_t signal) { return 0; }
-int32_t leasehold_channel_create(int32_t ends[2]) { return -ENOSYS; }
 
 #endif

@@ -44,7 +44,7 @@ final class ProcessTests: XCTestCase {
     }
 
     func testChildDiesWithTheThreadThatStartedIt() throws {
-        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend supervises no processes")
+        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend cannot track descendants")
         let started = Monitor<ChildProcess?>(nil)
         let thread = try SystemThread(name: "parent") {
             var options = ChildProcess.Options(arguments: ["sleep", "1000"])

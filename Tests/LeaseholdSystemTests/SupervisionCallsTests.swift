@@ -22,7 +22,7 @@ final class SupervisionCallsTests: XCTestCase {
     }
 
     func testProcessTableContainsThisProcessAndItsChildren() throws {
-        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend supervises no processes")
+        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend cannot track descendants")
         let child = try ChildProcess.spawn(executable: "/bin/sleep", .init(arguments: ["a (b) c", "1000"]))
         XCTAssertTrue(ProcessTable.current().isComplete)
         XCTAssertFalse(ProcessTable([]).isComplete)
@@ -34,7 +34,6 @@ final class SupervisionCallsTests: XCTestCase {
     }
 
     func testChannelPreservesMessagesAndReportsItsEnd() throws {
-        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend supervises no processes")
         let ends = try MessageChannel.pair()
         var arrivals = [ends.near.receive()]
         var isSent = [ends.far.send([1, 2, 3]), ends.far.send([4])]
@@ -45,9 +44,8 @@ final class SupervisionCallsTests: XCTestCase {
         XCTAssertEqual(isSent, [true, true, false])
     }
 
-    /// The kernel reports lost messages before it delivers the received ones.
+    /// Closing an end with unread messages resets the connection.
     func testLastMessagesArriveDespiteUnreadOnes() throws {
-        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend supervises no processes")
         let ends = try MessageChannel.pair()
         let isSent = [ends.near.send([1]), ends.far.send([2]), ends.far.send([3])]
         let near = ends.takeNearEnd()

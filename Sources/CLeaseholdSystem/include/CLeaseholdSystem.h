@@ -236,8 +236,9 @@ typedef struct {
     int32_t inherited_descriptor;
     // The terminal whose foreground group the child's group becomes. -1: none.
     int32_t terminal;
-    // A child from leasehold_start_signal_probe, which joins the new group before the program starts. 0: none.
-    int32_t signal_probe;
+    // Runs in the parent while the child waits. If the parent dies meanwhile, the program never starts. NULL: no wait.
+    void (*before_exec)(int32_t child, void *context);
+    void *context;
 } leasehold_spawn_options;
 
 int32_t leasehold_spawn(const leasehold_spawn_options *options);
@@ -273,7 +274,7 @@ typedef struct {
     int32_t id, parent, group;
 } leasehold_process;
 
-// False in the portable backend, which has no subreaper, process list, signal probe or channel.
+// False in the portable backend, which has no subreaper, process list or signal probe.
 extern const bool leasehold_has_supervision;
 // Makes this process the parent of orphaned descendants (a "child subreaper").
 int32_t leasehold_become_subreaper(void);
@@ -293,6 +294,7 @@ int32_t leasehold_start_signal_probe(void);
 int32_t leasehold_is_pending(int32_t pid, int32_t signal);
 int32_t leasehold_kill_group(int32_t group, int32_t signal);
 int32_t leasehold_process_group(void);
+int32_t leasehold_set_process_group(int32_t child, int32_t group);
 int32_t leasehold_close_at_exec(int32_t descriptor);
 int32_t leasehold_set_environment(const char *name, const char *value);
 int32_t leasehold_is_ignored(int32_t signal);
@@ -313,7 +315,7 @@ int32_t leasehold_terminal_open(void);
 int32_t leasehold_terminal_group(int32_t terminal);
 int32_t leasehold_terminal_set_group(int32_t terminal, int32_t group);
 
-// Creates a pair of connected sockets that preserve message boundaries.
+// Creates a pair of connected, nonblocking stream sockets.
 int32_t leasehold_channel_create(int32_t ends[2]);
 // A timer descriptor. It becomes readable at a time of the monotonic clock. Zero turns it off.
 // Only the thread that waits for it may set it.

@@ -44,7 +44,7 @@ package enum RunnerMessage: Hashable, Sendable {
 
 /// A message from the guardian to its runner.
 package enum GuardianMessage: Hashable, Sendable {
-    /// The command is running with this process ID.
+    /// The command has this process ID. Its program is executed only after this message was sent.
     case started(Int32)
     /// The command could not be executed.
     case executionFailed(errno: Int32)

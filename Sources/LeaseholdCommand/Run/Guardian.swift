@@ -12,6 +12,8 @@ internal import LeaseholdSystem
 /// The guardian has one thread, because the kernel kills the command when the thread that started it ends. It has its
 /// own process group, so signals from the terminal or to the runner's group do not reach it; only KILL and STOP affect
 /// it. The runner, its parent, watches over it in the same way.
+///
+/// The portable backend has no subreaper. There, the processes of the command are the members of its process group.
 struct Guardian: ~Copyable {
     private let plan: GuardianArguments
     private let channel: MessageChannel
@@ -33,12 +35,16 @@ struct Guardian: ~Copyable {
     /// Signals that arrived before the command was started.
     private var earlySignals: [Signal] = []
 
-    /// Signals that are blocked, so that none of them ends or stops this process.
+    /// How often to check a process group whose members are not children. No signal reports their end.
+    private static var groupCheckInterval: Nanoseconds { .milliseconds(10) }
+
+    /// Signals that are blocked, so that none of them ends or stops this process. Ignored signals are left out, because
+    /// the portable backend would install a handler, and the command would no longer ignore them.
     private static var blockedSignals: [Signal] {
         [
             .child, .terminate, .interrupt, .hangUp, .quit, .user1, .user2, .window, .terminalStop, .terminalInput,
             .terminalOutput,
-        ]
+        ].filter { $0 == .child || !SignalQueue.isIgnored($0) }
     }
 
     /// Prepares to run the plan's command.
@@ -91,12 +97,13 @@ struct Guardian: ~Copyable {
             return .ended(.forciblyKilled, state.cause ?? .lease)
         }
         do throws(SystemError) { try start() } catch { return .executionFailed(errno: error.code.rawValue) }
-        while try reapChildren() {
+        while try reapChildren() || hasOrphans {
             receiveMessages()
             // One action a turn: a round of killing may take longer than the pause before the next one, and the
             // processes that ended must be reaped in between (trap 56).
             if let order = state.nextAction(now: SystemClocks.monotonic) { perform(order) }
-            try timer.set(state.nextActionTime)
+            let nextCheck = mustPollGroup ? SystemClocks.monotonic + Self.groupCheckInterval : .never
+            try timer.set(min(state.nextActionTime, nextCheck))
             try loop.wait(until: .never, into: &events)
             while try signals.next() != nil {}
         }
@@ -104,6 +111,11 @@ struct Guardian: ~Copyable {
         explainEnd()
         return .ended(status ?? .forciblyKilled, state.cause ?? .finished)
     }
+
+    /// Without a subreaper, the processes that outlast the command do not become children of this process.
+    private var mustPollGroup: Bool { status != nil && !Descendants.canBeSupervised }
+
+    private var hasOrphans: Bool { mustPollGroup && command.exists }
 
     /// Reports what the runner cannot know. This comes after the last KILL, which not even a short write may delay.
     private borrowing func explainEnd() {
@@ -142,14 +154,18 @@ struct Guardian: ~Copyable {
         var options = ChildProcess.Options(arguments: [])
         options.rawArguments = plan.command
         options.hasOwnGroup = true
-        options.diesWithParent = true
+        // The portable backend would add a child to the command, and a program may wait for all its children.
+        options.diesWithParent = Descendants.canBeSupervised
         options.inheritsIgnoredSignals = true
         options.foregroundTerminal = jobControl.terminalForStart()
-        if plan.isJob, jobControl.hasTerminal { signalProbe = try SignalProbe() }
-        options.signalProbe = signalProbe
+        if plan.isJob, jobControl.hasTerminal, Descendants.canBeSupervised { signalProbe = try SignalProbe() }
         signalProbeID = signalProbe?.process.id
-        command = ProcessGroup(id: try ChildProcess.spawn(options).id)
-        report(.started(command.id))
+        let child = try ChildProcess.spawn(options) { id in
+            signalProbe?.join(ProcessGroup(id: id))
+            // If this process is killed, the runner must know which group to end.
+            report(.started(id))
+        }
+        command = ProcessGroup(id: child.id)
         for signal in earlySignals { forward(signal) }
     }
 
@@ -165,7 +181,7 @@ struct Guardian: ~Copyable {
 
     private borrowing func report(_ message: GuardianMessage) { channel.send(message.bytes) }
 
-    /// Reaps children. Returns false if there are none left, so that nothing of the command remains.
+    /// Reaps children. Returns false if there are none left.
     private mutating func reapChildren() throws(SystemError) -> Bool {
         while true {
             switch try Descendants.nextChange() {
@@ -229,7 +245,8 @@ struct Guardian: ~Copyable {
     private mutating func perform(_ order: GuardianState.Action) {
         if state.cause == .finished, case .none = stoppedProcesses {
             // There is no time to look for names before KILL.
-            stoppedProcesses = order == .terminate ? describeRemainingProcesses() : ["all processes"]
+            let canName = order == .terminate && Descendants.canBeSupervised
+            stoppedProcesses = canName ? describeRemainingProcesses() : ["all processes"]
         }
         switch order {
         // A stopped process cannot react to TERM before it continues.
@@ -260,7 +277,7 @@ struct Guardian: ~Copyable {
             try guardian.run()
             return 0
         } catch {
-            // The runner sees that the channel is closed, and the kernel kills the command.
+            // The runner sees that the channel is closed, and kills the command.
             Runner.warn("the guardian of the command has failed: \(error)")
             return 1
         }

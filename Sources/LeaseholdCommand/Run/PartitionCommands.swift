@@ -10,7 +10,7 @@ internal import LeaseholdSystem
 ///
 /// A guardian is the subreaper of its command, so it ends exactly the processes of one partition. Processes become
 /// children of the runner only if their guardian is killed. The runner then kills all its descendants except the healthy
-/// guardians and theirs.
+/// guardians and theirs. With the portable backend, it kills the process group of that guardian's command.
 struct PartitionCommands {
     /// The command of a partition, from the grant until all its processes have ended.
     struct Command {
@@ -39,6 +39,7 @@ struct PartitionCommands {
     init(_ plan: RunOptions) throws(SystemError) {
         let processes = ProcessTable.current().entries
         try Descendants.becomeSubreaper()
+        plan.warnOfLimitedSupervision()
         self.plan = plan
         unrelatedChildren = Set(processes.filter { $0.parent == CurrentProcess.id }.map(\.id))
     }
@@ -55,7 +56,7 @@ struct PartitionCommands {
 
     /// Whether a command without a working guardian may have hidden processes. Its end is certain only when this
     /// process has no children, so all commands must stop.
-    var mayHaveHiddenOrphans: Bool { killRounds > 0 && !plan.seesDescendants }
+    var mayHaveHiddenOrphans: Bool { killRounds > 0 && Descendants.canBeSupervised && !plan.seesDescendants }
 
     // MARK: Events
 
@@ -183,7 +184,9 @@ struct PartitionCommands {
         }
         guard !unguarded.isEmpty else { return killRounds = 0 }
         let found = Descendants.send([.kill], excluding: spared)
-        if !hasChildren || plan.seesDescendants && found == 0 {
+        let hasReapedAll = Descendants.canBeSupervised && !hasChildren
+        let seesNoOrphan = plan.seesDescendants && found == 0
+        if hasReapedAll || seesNoOrphan {
             for index in unguarded { commands[index].state.handleAllExited() }
         }
         killRounds += 1

@@ -85,7 +85,8 @@ extension Subcommand {
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
             that runs as another user, or that a service started for the command. The fencing token protects against
             these: the resource must refuse a token lower than the highest it has seen. Where /proc hides processes,
-            leasehold run exits with 78 before it acquires anything.
+            leasehold run exits with 78 before it acquires anything. On macOS, it supervises only the command's
+            process group, so a process that leaves the group can outlive the lease.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold run jobs/report --wait 30s -- sh -c 'echo under token $LEASE_TOKEN'",

@@ -24,6 +24,7 @@ struct RunOptions {
     let sendsTerminateFirst: Bool
     /// Whether the list of processes shows all descendants. Otherwise an empty list proves nothing.
     let seesDescendants: Bool
+    private let allowsHidden: Bool
     /// The list as it was given. A library in the command may need its HTTP ports and URLs.
     let endpoints: String
     let command: [[UInt8]]
@@ -55,17 +56,22 @@ struct RunOptions {
         endpoints = arguments.namedEndpoints?.list ?? ClientVariable.defaultEndpoints
         command = arguments.commandLine
         seesDescendants = try Self.checkSupervision(arguments)
+        allowsHidden = arguments.has("allow-hidden")
         acquire.wantsRecord = arguments.has("record")
     }
 
-    /// Returns whether all descendants can be found and killed. If not, throws unless the user accepts that.
+    /// Warns if only the command's process group can be supervised, unless the user has accepted that.
+    func warnOfLimitedSupervision() {
+        guard !Descendants.canBeSupervised, !allowsHidden else { return }
+        Runner.warn(
+            "on this system, a process that leaves the command's process group, such as a daemon, can outlive the "
+                + "lease; --allow-hidden turns this warning off")
+    }
+
+    /// Returns whether all descendants can be found and killed. Throws if a setting of the system prevents that, unless
+    /// the user accepts the risk.
     private static func checkSupervision(_ arguments: Arguments) throws(CommandError) -> Bool {
-        guard Descendants.canBeSupervised else {
-            throw CommandError(
-                .processesHidden,
-                "run needs Linux: this system cannot track all processes of a command, so they could outlive the lease. "
-                    + "Use a Linux container, or hold the lease with a client library")
-        }
+        guard Descendants.canBeSupervised else { return false }
         let problem: String?
         do throws(SystemError) { problem = try Descendants.findSupervisionProblem() } catch {
             throw CommandError(error)

@@ -13,6 +13,7 @@ internal import LeaseholdSystem
 ///              releases  even if the runner is stopped or killed
 ///
 /// Runner and guardian are both subreapers, so that one of them can end everything if the other is killed or stopped.
+/// With the portable backend, both supervise only the command's process group.
 struct Runner: ~Copyable {
     let plan: RunOptions
     var session: ClientSession
@@ -126,6 +127,7 @@ struct Runner: ~Copyable {
                 recordFile = try RecordFile()
                 try recordFile?.create(grants[0].record)
             }
+            plan.warnOfLimitedSupervision()
             try Descendants.becomeSubreaper()
             unrelatedChildren = Set(
                 ProcessTable.current().entries.filter { $0.parent == CurrentProcess.id }.map(\.id))
@@ -147,8 +149,7 @@ struct Runner: ~Copyable {
         while true {
             receiveMessages(channel, &run)
             if run.mustKillAll(now: SystemClocks.monotonic) {
-                if !plan.seesDescendants { Self.killGroups(of: &run, guardian: guardian) }
-                try killAll(&run)
+                try killAll(&run, guardian: guardian)
                 // The guardian would do this, but it is gone.
                 if run.outcome != nil {
                     JobControl(runner: .current).reclaimForeground(from: ProcessGroup(id: run.commandID ?? 0))
@@ -232,12 +233,19 @@ struct Runner: ~Copyable {
     // MARK: Without a guardian
 
     /// Kills the process groups of a command and of its guardian. This needs no list of processes.
+    ///
+    /// Without a subreaper, this also ends the run once the command's group is empty.
     static func killGroups(of run: inout RunnerState, guardian: Int32) {
         for id in run.takeGroupsToKill(guardian: guardian) { ProcessGroup(id: id).send(.kill) }
+        // Until the guardian's last message has been read, it may have started a command that is not known here.
+        guard !Descendants.canBeSupervised, run.hasLostGuardian else { return }
+        guard let group = run.commandID.map(ProcessGroup.init), group.exists else { return run.handleAllExited() }
+        group.send(.kill)
     }
 
     /// Kills all descendants of this process, including the guardian, and reaps them.
-    private mutating func killAll(_ run: inout RunnerState) throws(SystemError) {
+    private mutating func killAll(_ run: inout RunnerState, guardian: Int32) throws(SystemError) {
+        if !plan.seesDescendants { Self.killGroups(of: &run, guardian: guardian) }
         let seen = Descendants.send([.kill], excluding: unrelatedChildren)
         killRounds += 1
         if killRounds == Self.reportAfterRounds {
@@ -249,7 +257,9 @@ struct Runner: ~Copyable {
                 unrelatedChildren.remove(id)
                 run.recordExit(of: id, status)
             case .stopped: break
-            case .noChildren: return run.handleAllExited()
+            case .noChildren:
+                if Descendants.canBeSupervised { run.handleAllExited() }
+                return
             case .noChange:
                 // The other children were there before. One look may miss a process whose parent has
                 // just ended.

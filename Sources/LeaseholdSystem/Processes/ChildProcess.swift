@@ -31,8 +31,6 @@ package struct ChildProcess: Hashable, Sendable {
         package var inheritedDescriptor: Int32?
         /// The terminal whose foreground group becomes the child's own group.
         package var foregroundTerminal: Int32?
-        /// Joins the child's own group before the program starts. Needs ``hasOwnGroup`` and ``diesWithParent``.
-        package var signalProbe: SignalProbe?
 
         /// Creates options that inherit everything.
         package init(arguments: [String]) { self.arguments = arguments }
@@ -45,9 +43,24 @@ package struct ChildProcess: Hashable, Sendable {
 
     /// Starts the program that the first argument names, which is searched for in `PATH`. Only allowed while this
     /// process has a single thread.
-    package static func spawn(_ options: Options) throws(SystemError) -> ChildProcess { try start(nil, options) }
+    /// - Parameter beforeExec: Gets the ID of the child, which waits meanwhile. If this process dies before the function
+    ///   returns, the program never starts.
+    package static func spawn(_ options: Options, beforeExec: (Int32) -> Void) throws(SystemError) -> ChildProcess {
+        try withoutActuallyEscaping(beforeExec) { (body) throws(SystemError) in
+            try start(nil, options, beforeExec: Callback(body))
+        }
+    }
 
-    private static func start(_ executable: String?, _ options: Options) throws(SystemError) -> ChildProcess {
+    /// Carries a closure through C.
+    private final class Callback {
+        let body: (Int32) -> Void
+
+        init(_ body: @escaping (Int32) -> Void) { self.body = body }
+    }
+
+    private static func start(_ executable: String?, _ options: Options, beforeExec: Callback? = nil)
+        throws(SystemError) -> ChildProcess
+    {
         let program = CStringArray(executable.map { [$0] } ?? [])
         let arguments = options.rawArguments.map { CStringArray($0) } ?? CStringArray(options.arguments)
         let environment = CStringArray(options.environment ?? [])
@@ -69,7 +82,14 @@ package struct ChildProcess: Hashable, Sendable {
             unsafe raw.inherits_blocked_signals = options.inheritsBlockedSignals ? 1 : 0
             unsafe raw.inherited_descriptor = options.inheritedDescriptor ?? -1
             unsafe raw.terminal = options.foregroundTerminal ?? -1
-            unsafe raw.signal_probe = options.signalProbe?.process.id ?? 0
+            if let beforeExec {
+                unsafe raw.context = Unmanaged.passUnretained(beforeExec).toOpaque()
+                unsafe raw.before_exec = { child, context in
+                    guard let context = unsafe context else { return }
+                    unsafe Unmanaged<Callback>.fromOpaque(context).takeUnretainedValue().body(child)
+                }
+            }
+            defer { extendLifetime(beforeExec) }
             return unsafe leasehold_spawn(&raw)
         }
         return ChildProcess(id: id)

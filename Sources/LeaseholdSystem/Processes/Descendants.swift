@@ -9,8 +9,9 @@ package enum Descendants {
     /// Whether a process can keep track of its descendants. False with the portable backend.
     package static var canBeSupervised: Bool { leasehold_has_supervision }
 
-    /// Makes this process the parent of orphaned descendants.
+    /// Makes this process the parent of orphaned descendants, if they ``canBeSupervised``.
     package static func becomeSubreaper() throws(SystemError) {
+        guard canBeSupervised else { return }
         _ = try syscall(.prctl) { leasehold_become_subreaper() }
     }
 

@@ -4,9 +4,12 @@ internal import CLeaseholdSystem
 /// end closes.
 ///
 /// No call blocks. The kernel queues a few hundred unread messages and then rejects more.
+///
+/// macOS has no `SOCK_SEQPACKET`, so the channel is a stream, and each message begins with its length in one byte.
+/// Such a short write is all or nothing: Linux puts it into one buffer, and on macOS it is below `SO_SNDLOWAT`.
 package struct MessageChannel: ~Copyable {
     let descriptor: FileDescriptor
-    package static var maxMessageBytes: Int { 256 }
+    package static var maxMessageBytes: Int { 255 }
 
     package enum ReceiveResult: Hashable, Sendable {
         case message([UInt8])
@@ -35,27 +38,27 @@ package struct MessageChannel: ~Copyable {
     /// Sends a message. Returns false if the other end is closed or has not read for a long time.
     @discardableResult
     package func send(_ message: [UInt8]) -> Bool {
-        precondition(message.count <= Self.maxMessageBytes, "the message is too long")
-        return unsafe message.withUnsafeBytes { bytes in
+        precondition((1...Self.maxMessageBytes).contains(message.count), "the message is empty or too long")
+        let frame = [UInt8(message.count)] + message
+        return unsafe frame.withUnsafeBytes { bytes in
             unsafe leasehold_send(descriptor.number, bytes.baseAddress, bytes.count) == bytes.count
         }
     }
 
     package func receive() -> ReceiveResult {
-        var bytes = [UInt8](repeating: 0, count: Self.maxMessageBytes)
-        var wasReset = false
+        let header = receive(exactly: 1)
+        guard case .message(let length) = header else { return header }
+        return receive(exactly: Int(length[0]))
+    }
+
+    private func receive(exactly length: Int) -> ReceiveResult {
+        var bytes = [UInt8](repeating: 0, count: length)
         while true {
             let count = unsafe bytes.withUnsafeMutableBytes { buffer in
                 unsafe leasehold_receive(descriptor.number, buffer.baseAddress, buffer.count)
             }
-            if count > 0 { return .message(Array(bytes.prefix(count))) }
+            if count == length { return .message(bytes) }
             if count == -Int(leasehold_error_interrupted) { continue }
-            // The other end closed with unread messages. The kernel reports this once, before the messages that the
-            // other end had sent.
-            if count == -Int(leasehold_error_connection_reset), !wasReset {
-                wasReset = true
-                continue
-            }
             return count == -Int(leasehold_error_would_block) ? .wouldBlock : .closed
         }
     }

@@ -9,7 +9,7 @@ import XCTest
 /// its guardian, because an unreaped child would hide the exits of other children from the testing library.
 final class GuardianTests: XCTestCase {
     override func setUpWithError() throws {
-        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend supervises no processes")
+        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend cannot track descendants")
     }
 
     /// A guardian and the files that its command has written.

@@ -158,7 +158,9 @@ struct Runner: ~Copyable {
             if let outcome = run.outcome {
                 // The process may have been paused between two turns.
                 recordTurn(in: &run, dueAt: session.loop.cores[session.coreIndex].deadline)
-                if run.hasLostGuardian { Self.warn("the guardian was killed, and the command with it") }
+                if run.hasLostGuardian, case .ended = outcome {
+                    Self.warn("the guardian was killed, and the command with it")
+                }
                 return outcome
             }
             if resumeBackoff.nextResume <= SystemClocks.monotonic { resume(over: channel) }

@@ -162,7 +162,7 @@ def check_no_start(site, unusable, words):
 def test_node_that_trusts_only_the_root_does_not_start(company):
     site = Site(company, "only-root")
     trust(site.folder, company.root)
-    check_no_start(site, site.folder, "also if it is an intermediate")
+    check_no_start(site, site.folder, "even if it is an intermediate")
 
 
 def test_node_of_the_sibling_does_not_start(company):

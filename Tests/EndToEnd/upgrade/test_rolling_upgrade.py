@@ -102,11 +102,12 @@ def raise_level(cluster, old, new, clients):
 def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage, target):
     checkout = baseline.checkout()
     programs = checkout / ".build/release/leasehold", next_version.build() if target == "next" else stage.binary
-    cluster = SecureCluster(stage, "upgrade", http=True, snapshot_log=2 << 20)
+    cluster = SecureCluster(stage, "upgrade", http=True, rule=None, snapshot_log=2 << 20)
     old, new = (CommandLine(str(path), cluster.endpoints, LEASEHOLD_TLS=cluster.identity) for path in programs)
     say(f"from {checkout} to {new.table('version').strip()}")
     cluster.binary = old.binary
     cluster.start()
+    old.value(None, "rule", "add", "client/*", "hold", "--timeout", "50s", seconds=60)
     with contextlib.closing(Lab(stage, None, lambda: cluster)) as lab:
         clients = OldClients(lab, old, checkout)
         writers = [history.Writer(cluster, str(number), identity=b"admin/ana") for number in range(2)]

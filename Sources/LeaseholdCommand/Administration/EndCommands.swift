@@ -20,15 +20,17 @@ extension Subcommand {
         ] + Flag.forcedEnd + Flag.client,
         summary: "End another client's lease: it is no longer renewed.",
         details: """
-            The lease ends at its deadline, or after the grace period if that is later. The holder learns who ended it
-            and why at its next renewal, and releases it as soon as it has stopped. Until then no other client gets it.
+            The lease ends at its deadline, or after the grace period if that is later. At its next renewal, the holder
+            learns who revoked the lease and why. It then stops its work and releases the lease. No other client gets
+            the lease before it is released or has ended.
 
-            With --now it is free immediately. Until the holder notices, only resources that check fencing tokens are
-            protected, so use --now for holders that are certainly gone. Only --now ends the lock-delay of a former holder.
-            Its tenure is over by then, so only the audit log gets the note.
+            With --now, the lease is free immediately. Until the holder notices, only resources that check fencing
+            tokens are protected, so use --now for holders that are certainly gone. Only --now ends the lock-delay of a
+            former holder. That holder's tenure is already over, so --note then appears only in the audit log.
 
-            With --prefix, --identity or both, the command only says how many holders it would end. With --force it ends
-            each of them like a single one. Waiters stay: to skip those of an identity, first use leasehold rule block.
+            With --prefix, --identity or both, the command only says how many holders it would end. Add --force to
+            revoke their leases. Waiting clients stay in the queue. To keep the waiters of an identity from getting the
+            leases, first use leasehold rule block.
 
               leasehold revoke --prefix app/leak/ --now --force
             """,

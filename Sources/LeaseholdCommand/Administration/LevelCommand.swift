@@ -12,8 +12,8 @@ extension Subcommand {
         summary: "Enable the features of an upgrade, and end rollbacks.",
         details: """
             The level decides which commands the cluster uses and writes to its disks. An upgrade does not change it, so
-            you can return to the older version. This command raises it to the highest level that all nodes support.
-            That cannot be undone: older versions then refuse the data, and the cluster refuses them.
+            you can return to the older version. This command raises the level to the highest level that all nodes
+            support. That cannot be undone: older versions then refuse the data, and the cluster refuses them.
 
             Every node, learners included, must run the new version and be connected to the leader. Otherwise the
             command fails (not_supported, exit 64). It changes nothing if no node supports a higher level.

@@ -9,9 +9,9 @@ extension Subcommand {
         flags: [.boolean("force", "confirm that no client of the old cluster still holds a lease")] + Flag.client,
         summary: "End the quarantine after a restore early.",
         details: """
-            A restored cluster does not know the leases that were granted after the backup, so it grants none until
-            these must have expired: for 24h, or the time given with backup restore --quarantine. leasehold status
-            shows the time that is left.
+            A restored cluster does not know the leases that were granted after the backup, so it grants no leases until
+            all of those must have expired: for 24h, or the time given with backup restore --quarantine. leasehold
+            status shows the time that is left.
 
             End the quarantine early if all clients of the old cluster have stopped, or if their longest TTL has passed
             since the old cluster stopped. Otherwise two clients may hold the same lease, and only resources that check

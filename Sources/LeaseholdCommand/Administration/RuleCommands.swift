@@ -59,8 +59,9 @@ extension Subcommand {
             change rules.
 
             Begin with the output of leasehold rule list. If the rules have changed since, the command refuses the file. A
-            file without the line that names the version replaces the rules of any version. The command also refuses rules
-            that take their leases from live holders, and lists them, unless you give --force.
+            file without the line that names the version replaces the rules of any version. The command also refuses
+            rules under which current holders would lose their leases, and lists those holders. --force applies such
+            rules anyway.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rule set rules"
@@ -104,7 +105,7 @@ extension Subcommand {
         parameters: [.required("IDENTITY"), .required("RIGHT"), .optional("NAME")],
         flags: Flag.client,
         summary: "Tell whether an identity has a right to a lease, or to all.",
-        details: "If it may not, the command exits with 77 (denied).",
+        details: "If the identity lacks the right, the command exits with 77 (denied).",
         prerequisite: "as an administrator",
         example: "leasehold rule check client/worker hold jobs/nightly"
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -13,9 +13,10 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Transfer a lease to a chosen client that waits for it.",
         details: """
-            The new holder gets a new token. The old holder must have stopped its work before. If the claim does not
-            wait for the lease, nothing is done (transfer_refused), and the old holder may continue. The same applies
-            if its capacity does not allow the other holders, or an earlier waiter has a smaller one.
+            The new holder gets a new token. The old holder must have stopped its work before. If the claim in --to does
+            not wait for the lease, nothing is done (transfer_refused), and the old holder may continue. The same
+            applies if the lease would have more holders than the capacity of that claim allows, or if an earlier waiter
+            has a smaller capacity.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

@@ -30,21 +30,24 @@ extension Subcommand {
         details: """
             Restore only once, on one node: each restore creates a separate cluster. If FILE is -, the command reads
             standard input. FILE can also be a data directory, such as the node's own or a mounted volume snapshot. Never
-            start a majority of the nodes from volume snapshots: restore the newest data, and move that of the others away.
+            start a majority of the nodes from volume snapshots: restore the newest data, and move the data of the other
+            nodes away.
 
             Give the same settings as to leasehold serve, and run the command as the node's user.
-            It replaces the data directory atomically, and keeps the old data in its folder previous. A running node
-            restarts by itself. The other nodes join; those with data do so once they have had no leader for 30s.
+            The command replaces the data directory atomically, and keeps the old data in a subfolder named previous. A
+            running node restarts by itself. The other nodes join the new cluster. Nodes that still have old data join
+            once they have had no leader for 30s.
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
             Stop all nodes of the old cluster first. Its clients learn that their leases have ended (restored). The
-            clock of this machine must be right. After a backup from the future, later restores can begin lower.
+            clock of this machine must be right. If the date in the backup is in the future, a later restore may grant
+            lower tokens than this restore.
 
-            A backup does not contain the leases that were granted after it was saved. So the new cluster grants none
-            until these must have expired: after 24h, the longest possible TTL, unless you give --quarantine. The
-            command shows the longest TTL that clients had requested before the backup, which is enough if none has
-            requested a longer one since. leasehold backup end-quarantine ends the quarantine early.
-            With --quarantine 0s, only fencing tokens protect against old clients.
+            A backup does not contain the leases that were granted after it was saved. So the new cluster grants no
+            leases until all of those must have expired: after 24h, the longest possible TTL, unless you give
+            --quarantine. The command shows the longest TTL that clients had requested before the backup. A quarantine
+            of that length is enough if no client has requested a longer TTL since. leasehold backup end-quarantine ends
+            the quarantine early. With --quarantine 0s, only fencing tokens protect against old clients.
 
             The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
             lost: use --block for identities that were blocked since, and revoke credentials again. Without TLS, a

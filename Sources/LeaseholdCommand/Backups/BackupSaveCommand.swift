@@ -22,7 +22,7 @@ extension Subcommand {
             if it has no recent one, and sends it slowly enough not to disturb clients. If the connection breaks, the
             download continues, if necessary from another node. --timeout bounds the wait for a node that makes no
             progress. FILE is checked during the download, appears only when it is complete, and is never overwritten.
-            One reachable node is enough, also a follower behind a tunnel, if the cluster has a leader.
+            If the cluster has a leader, one reachable node is enough, even a follower behind a tunnel.
 
             If FILE is -, the backup goes to standard output and the report to standard error. Check the exit status: after
             a failure the output is incomplete, and inspect and restore refuse it.

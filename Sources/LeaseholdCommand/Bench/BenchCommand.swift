@@ -36,7 +36,8 @@ extension Subcommand {
             fleet holds one lease for each of --connections clients, which connect as clients of the SDK do. The
             duration begins when all hold their leases. Stop or kill a node meanwhile to test a failover. The result has
             the lost leases, the dials since then, and the smallest margin: the least time that a lease had left when
-            it was renewed. Run it for longer than the TTL after the failure. The leases expire after the end.
+            it was renewed. Run it for longer than the TTL after the failure. After the benchmark, the leases are left
+            to expire.
 
             The exit status is 1 if the result has errors or lost leases.
             """,

@@ -61,8 +61,8 @@ extension Subcommand {
     static let certNode = command(
         .node, "NODE", "Create the certificate of another node.",
         details: """
-            NODE is the node's name, or any for a certificate that all nodes share. A certificate that was never used
-            is worth as much as a node: create it when it is needed.
+            NODE is the node's name, or any for a certificate that all nodes share. Anyone who has the certificate and
+            its key can act as a node, so do not create spare certificates in advance.
             """,
         example: "leasehold cert node certs d.example")
 
@@ -152,7 +152,7 @@ extension Subcommand {
         summary: "Stop trusting the certificate authority that was replaced.",
         details: """
             Copy the folders to their machines afterwards. If the key of the old CA was stolen, then restart the nodes one by
-            one: this closes connections that were made with it.
+            one: this closes connections that were made with certificates of the old CA.
             """,
         prerequisite: "after leasehold cert add-ca and cert renew", example: "leasehold cert drop-old-ca certs"
     ) { (arguments) throws(CommandError) -> Int32 in try changeAuthorities(arguments, adds: false) }

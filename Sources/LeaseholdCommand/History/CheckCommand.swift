@@ -15,10 +15,11 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Check whether a fencing token belongs to a current holder.",
         details: """
-            For resources that cannot store the highest token that they have seen, which is safer. The lease can change
-            hands right after the answer, so act on it immediately. The answer includes the capacity of the claim. Accept
-            a write only if it is 1: other holders may be readers. If the token is not current, the command prints its
-            answer, and exits with 79.
+            It is safer for a resource to store the highest token that it has seen, and to refuse lower tokens. Use this
+            command only if the resource cannot do so. The lease can change hands right after the answer, so act on it
+            immediately. The answer includes the capacity of the claim. Accept a write only if the capacity is 1:
+            otherwise the token may belong to a reader. If the token is not current, the command prints its answer, and
+            exits with 79.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

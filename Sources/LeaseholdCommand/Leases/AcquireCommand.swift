@@ -26,7 +26,8 @@ extension Subcommand {
 
             Waiting clients get the lease in the order of their requests, and keep their position during failovers. Time
             in the queue does not count for --timeout. On a terminal, the command shows the queue position and the claim
-            ID, to which the holder can transfer the lease. A wait also covers outages and full quotas.
+            ID, to which the holder can transfer the lease. With --wait, the command also keeps trying during an outage,
+            or while a quota is used up.
 
             With --capacity 5, up to five clients hold the lease at once. With --shared, any number of readers do, but
             never beside a writer. If clients give different capacities, the smallest one among the holders applies.
@@ -39,10 +40,10 @@ extension Subcommand {
 
             With --budget-of, the lease is the permission to take one member of a service down. It is granted only while
             enough other members are available: otherwise the command exits with 75 (budget_exceeded), after the wait if
-            there is one. Hold the lease until the member is registered again; leasehold run does this if its command
-            waits for that. Each lease that is held under a budget of the service counts as one unavailable member. So
-            does a member that died, until another one replaces it. Percentages refer to the expected number of members
-            and are rounded down: 25% of three is none.
+            there is one. Hold the lease until the member is registered again; with leasehold run, let the command wait
+            for that registration. Each lease that is held under a budget of the service counts as one unavailable
+            member. So does a member that died, until another one replaces it. Percentages refer to the expected number
+            of members and are rounded down: 25% of three members is 0.
 
               leasehold acquire drains/host-7 --budget-of services/api --max-unavailable 1 --wait forever
             """,

@@ -13,7 +13,7 @@ extension Subcommand {
         summary: "Show who holds a lease.",
         details: """
             If nobody holds the lease, the command prints its result, and exits with 66. The lock-delay of a former holder
-            can still block the lease. The result shows it.
+            can still block the lease. The result lists such lock-delays.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/shown --ttl 1m\nleasehold get jobs/shown"

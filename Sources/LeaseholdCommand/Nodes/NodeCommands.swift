@@ -40,8 +40,8 @@ extension Subcommand {
         details: """
             For emergencies. NODE is an ID from leasehold node list.
 
-            Take the node off --nodes first, or it joins again. The command is refused if the remaining
-            voters that answer are no majority. With --force the cluster stops until a majority is back.
+            Take the node off --nodes first, or it joins again. The command is refused if the remaining voters that
+            answer would not form a majority. With --force the cluster stops until a majority is back.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold node remove 3"

@@ -35,18 +35,19 @@ extension Subcommand {
             environment. TERM, HUP, USR1 and USR2 are forwarded to the command alone, so a wrapper script must exec its
             program. INT and QUIT go to its process group. leasehold run exits with the status of the command, or with 128
             plus the signal's number. When the command exits, the processes that it has left running get the grace period
-            to finish. Then they are stopped, with a warning. Only then is the lease released. While it waits for the
-            lease, leasehold run ignores USR1 and USR2, and also HUP unless it has a terminal.
+            to finish. Any that remain are stopped, with a warning. The lease is released after all of them have ended.
+            While it waits for the lease, leasehold run ignores USR1 and USR2, and also HUP unless it has a terminal.
 
-            If renewals fail, they are retried. If none succeeds until only the grace period is left, the command and
-            all processes that it has started get TERM. They get KILL a twentieth of the TTL (at most 500ms) before the
-            lease can be granted to another client. The same happens if leasehold run itself is stopped, and if the
-            command is suspended with Ctrl-Z. If leasehold run is killed, the command is killed at once.
+            If renewals fail, they are retried. If no retry has succeeded when only the grace period of the lease is
+            left, the command and all processes that it has started get TERM. They get KILL a twentieth of the TTL (at
+            most 500ms) before the lease can be granted to another client. The same happens if leasehold run itself is
+            stopped, and if the command is suspended with Ctrl-Z. If leasehold run is killed, the command is killed at
+            once.
 
             Several leases are acquired in the byte order of their names, so that runs cannot deadlock each other.
-            --wait covers all of them, and the loss of one ends the command. It also gets LEASE_COUNT, and LEASE_NAME_1,
-            LEASE_TOKEN_1, LEASE_CLAIM_1 and so on, in the order of the command line. A nested run of a lease that an
-            outer one holds fails with 64 (deadlock).
+            --wait covers all of them, and the loss of any lease ends the command. The command also gets LEASE_COUNT,
+            and LEASE_NAME_1, LEASE_TOKEN_1, LEASE_CLAIM_1 and so on, in the order of the command line. If a nested run
+            asks for a lease that an outer run holds, it fails with 64 (deadlock).
 
               leasehold run volumes/a volumes/b --wait 10m -- ./copy.sh
 
@@ -55,17 +56,19 @@ extension Subcommand {
             moves, its command gets TERM, and KILL after the grace period. A command that ends is started again, after
             at most 5s, or 30s if it fails. After three failures in a row, its partition is offered to other workers.
             On TERM, INT or QUIT the worker stops all commands as for a move, with TERM for all their processes,
-            leaves the group, and exits with 0. It forwards USR1, USR2 and HUP to all commands. At a terminal, HUP stops it.
+            leaves the group, and exits with 0. It forwards USR1, USR2 and HUP to all commands. At a terminal, HUP stops
+            the worker instead.
 
               leasehold run orders --partitions 32 --record -- ./consume.sh
 
             With --once-per, the same crontab can run on several machines. One machine runs the command, and the others
             wait until it has ended. If it succeeds (exit 0), they exit with 0 and print nothing; otherwise the next
-            machine runs it. The latest firing decides the occurrence, such as 2026-12-29, which the command gets as
-            LEASE_OCCURRENCE. Repeat cron's time with --at, and its time zone with --zone. Otherwise occurrences begin at
-            midnight in UTC, and a retry can make the next run skip. The default of --wait is one
-            PERIOD, or one day with --once-for. With -o json, a skipped run prints the run that has succeeded. If a
-            success cannot be recorded, the command runs again, so it must tolerate a second run:
+            machine runs it. Each run belongs to an occurrence: the most recent time at which the schedule was due. The
+            occurrence has a name, such as 2026-12-29, which the command gets as LEASE_OCCURRENCE. Repeat cron's time
+            with --at, and its time zone with --zone. Otherwise occurrences begin at midnight in UTC, so a retry after
+            midnight can count as the next day's run, which is then skipped. The default of --wait is one PERIOD, or one
+            day with --once-for. With -o json, a skipped run prints the run that has succeeded. If a success cannot be
+            recorded, the command runs again, so it must tolerate a second run:
 
               0 3 * * *  /usr/bin/leasehold run cron/report --once-per day --at 03:00 --zone UTC -- report
 
@@ -74,7 +77,7 @@ extension Subcommand {
             removed file deletes the record. Otherwise the record stays as it was.
 
             With --budget-of, the command takes a member of a service down, and runs only while enough others are
-            available (see leasehold acquire --help). It should end when the member is registered again:
+            available (see leasehold acquire --help). The command should not exit until the member is registered again:
 
               leasehold run drains/host-7 --wait forever --budget-of services/api --max-unavailable 1 -- ./upgrade.sh
 

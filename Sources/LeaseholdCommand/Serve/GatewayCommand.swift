@@ -21,7 +21,7 @@ extension Subcommand {
         details: """
             Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
             cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
-            In a cluster with TLS, callers of the API need credentials: it accepts no client certificates.
+            In a cluster with TLS, callers of the API need credentials: the gateway accepts no client certificates.
 
             Every flag can also come from the file in --config, or from the environment:
             --listen-http is LEASEHOLD_SERVE_LISTEN_HTTP.

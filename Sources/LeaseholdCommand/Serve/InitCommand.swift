@@ -15,17 +15,17 @@ extension Subcommand {
         ],
         summary: "Initialize a new cluster, once its empty nodes run.",
         details: """
-            Run this once, by hand. All declared nodes must answer, be empty and have the same list. The command waits for
-            that, and then for the first leader. Nodes that you add later join by themselves.
+            Run this once, by hand. All declared nodes must answer, be empty and have the same list. The command waits
+            for these conditions, and then for the first leader. Nodes that you add later join by themselves.
 
             Never run it from a service, a hook or a provisioning script. If no node in the list has seen the old cluster,
-            it initializes a second one, which grants leases that old holders still have. That happens if all volumes
-            are lost or not mounted, or after one lost disk and a changed list. Restore a backup instead.
+            the command initializes a second cluster, which grants leases that old holders still have. That happens if
+            all volumes are lost or not mounted, or after one lost disk and a changed list. Restore a backup instead.
 
             With TLS, use the certificate of an administrator, or run the command on a node with that node's --config.
 
-            If the cluster exists, the command changes nothing and exits with 0. So you can repeat an interrupted one. It
-            exits with 78 if an empty node has seen a cluster that does not answer now.
+            If the cluster exists, the command changes nothing and exits with 0. So you can repeat it after an
+            interruption. It exits with 78 if an empty node has seen a cluster that does not answer now.
             """,
         prerequisite: "while the nodes run",
         example: "leasehold init --endpoints 127.0.0.1:7401"

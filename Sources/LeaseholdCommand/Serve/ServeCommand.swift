@@ -39,9 +39,9 @@ extension Subcommand {
             Run the same line on every machine: leasehold serve --nodes a.example,b.example,c.example --tls DIR. A name is
             HOST[:PORT[:HTTP_PORT]]. Clients connect to PORT (default 7401), other nodes to PORT+100, and HTTP clients to
             HTTP_PORT (default PORT+200). When all nodes run, initialize the cluster once with leasehold init. From then
-            on, it adds and removes nodes to match the list, and replaces a node that has lost its data. If the list is
-            in the file of --config, a running node notices changes. leasehold status shows what the cluster does or
-            waits for.
+            on, the cluster adds and removes nodes to match the list, and replaces a node that has lost its data. If the
+            list is in the file of --config, a running node notices changes. leasehold status shows what the cluster
+            does or waits for.
 
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
 
@@ -50,7 +50,8 @@ extension Subcommand {
             The command line takes precedence over the environment, and the environment over the file.
 
             At its start, a node waits until the machine has its name and its addresses, and its certificate is valid by the
-            clock. With --check, these are errors. The command then changes nothing, so the node may be running.
+            clock. With --check, the command fails instead of waiting. A check changes nothing, so you can use it while
+            the node runs.
 
             The first token of a new cluster comes from the wall clock of the node whose name sorts first, so that it is
             above the tokens of earlier clusters. No cluster is initialized while that clock is before 2020 or after
@@ -66,8 +67,8 @@ extension Subcommand {
             With --audit, the node appends JSON lines to a file. All nodes write the same lines. After renaming the file, send
             SIGHUP, and the node begins a new one.
 
-            With --backup-dir, the node saves backups from its own data directory. After each success it deletes its oldest
-            ones, but never those of another node or of an earlier cluster.
+            With --backup-dir, the node saves backups from its own data directory. After each success it deletes its
+            backups beyond --backup-keep, oldest first, but never backups of another node or of an earlier cluster.
 
             The node also serves HTTP clients such as curl, and probes at /livez and /readyz.
 

@@ -28,9 +28,9 @@ extension ErrorCode {
             """
         case .clusterRolledBack:
             """
-            The cluster has granted this client a token that is not above an earlier one, so it has lost writes. The \
-            client accepts no lease from it until an operator has used `leasehold backup restore`. See [Back up \
-            and restore](../operate/backup-and-restore.md#two-histories)
+            The cluster has granted this client a token that is not above an earlier one, so the cluster has lost \
+            writes. The client accepts no lease from this cluster until an operator has used `leasehold backup \
+            restore`. See [Back up and restore](../operate/backup-and-restore.md#two-histories)
             """
         case .commandNotFound: "`run`: there is no such file, or none on the `PATH`"
         case .commandNotRunnable: "`run`: the file exists, but cannot be executed"
@@ -41,24 +41,37 @@ extension ErrorCode {
             """
         case .deadlock:
             """
-            A surrounding `leasehold run` or lease block holds the lease, so the call would wait for itself. Leave \
-            the name out of the inner one
+            A surrounding `leasehold run` or lease block holds the lease, so the call would wait for itself. Remove \
+            the name from the inner call
             """
         case .denied:
             """
-            No rule allows it, it needs an administrator, or a page of another site has sent it. The message says who \
-            lacks which right, what that identity may read, and the command that gives the right
+            No rule allows the request, the request needs an administrator, or a web page of another origin has sent \
+            it. The message says who lacks which right, what that identity may read, and the command that gives the \
+            right
             """
         case .directoryReplaced:
-            "The data directory was deleted, moved or replaced while the node used it. Let one process use it"
-        case .diskLow: "The disks of a majority are full. Free space"
+            """
+            The data directory was deleted, moved or replaced while the node used it. Make sure that only one process \
+            uses the directory
+            """
+        case .diskLow: "The disks of a majority are full or nearly full. Make room on them"
         case .forceRequired:
             """
             The change would leave no majority of nodes, or the new rules take leases from live holders. Start the \
-            missing nodes, add rules for the holders, or use `--force`
+            missing nodes, add rules for the holders, or use `--force`. A `revoke` by prefix or identity always needs \
+            `--force`
             """
-        case .held: "Another client holds the lease. Try again later, or use `--wait`"
-        case .hostUnknown: "Use an IP address, or start the server with `--http-host NAME`"
+        case .held:
+            """
+            Another client holds the lease, or the lock-delay of a former holder still blocks it. Try again later, or \
+            use `--wait`
+            """
+        case .hostUnknown:
+            """
+            The server does not know the host name in the HTTP request. Use an IP address, or start the server with \
+            `--http-host NAME`
+            """
         case .inProgress:
             """
             Other work must finish first: a change of the nodes, a learner that is catching up, or a snapshot. Try \
@@ -97,23 +110,23 @@ extension ErrorCode {
             """
         case .notSupported:
             """
-            A node runs an older version, or a newer version wrote the data. Upgrade the older one. To raise the \
+            A node runs an older version, or a newer version wrote the data. Upgrade the older program. To raise the \
             level, all nodes must also be connected
             """
         case .outcomeUnknown:
             """
-            An attempt got no answer, or a node has not taken over leadership in time. It may have happened, or may \
-            still happen. Check with the command that the message names
+            An attempt got no answer, or a node has not taken over leadership in time. The request may have taken \
+            effect, or may still take effect. Check with the command that the message names
             """
         case .overloaded:
             """
-            A [limit](limits.md) is reached. Try again after a moment. A connection beyond the limit gets the status \
-            503
+            A [limit](limits.md) is reached, or the node is behind with renewals and refuses new claims. Try again \
+            after a moment. A connection beyond the limit gets the status 503
             """
         case .partitionCountMismatch:
             """
-            The [partition group](../use/partitions.md) has another number of partitions. Use that, or stop all its \
-            workers first
+            The [partition group](../use/partitions.md) has a different number of partitions. Use the same number, or \
+            stop all workers of the group first
             """
         case .processesHidden:
             """
@@ -149,8 +162,8 @@ extension ErrorCode {
             """
         case .transferRefused:
             """
-            The target of the transfer does not wait for the lease, its capacity does not allow the other holders, or \
-            an earlier waiter has a smaller one. Release the lease instead
+            The target of the transfer does not wait for the lease, the lease would have more holders than the \
+            target's capacity allows, or an earlier waiter has a smaller capacity. Release the lease instead
             """
         case .ttlOutOfRange: "Use a TTL that the cluster allows. The message names the range"
         case .unauthenticated:
@@ -160,20 +173,21 @@ extension ErrorCode {
             """
         case .unhealthy:
             """
-            `status --check` has found a [problem](../operate/monitoring.md#problems) in a cluster with a leader. \
-            Each problem names the next step
+            The cluster has a leader, but `status` has found that it cannot grant leases, or `status --check` has \
+            found any [problem](../operate/monitoring.md#problems). Each problem names the next step
             """
         case .unreachable:
             "No leader was reached. The message has the most telling failure. `leasehold status` shows which nodes answer"
         case .unrecognized:
             """
-            A newer node has sent an error that this program does not know. It keeps the class that the node has \
-            sent. Upgrade this program
+            A newer node has sent an error that this program does not know. The error keeps the class that the node \
+            has sent. Upgrade this program
             """
         case .untrustedNode:
             """
-            The certificate of the node is of another CA or another node, or has expired. Check `--endpoints` and \
-            `--tls`
+            The certificate of the node was signed by another CA, belongs to another node, or has expired. Check \
+            `--endpoints` and `--tls`. If the certificate has expired, check this machine's clock, or run `leasehold \
+            cert renew`
             """
         case .usage:
             """
@@ -188,8 +202,9 @@ extension ErrorCode {
             """
         case .wrongCluster:
             """
-            The endpoint belongs to another cluster than expected. For `serve`: the directory belongs to another node \
-            or cluster, or lost its data. For `init`: an empty node has seen a cluster
+            An endpoint does not belong to the expected cluster, or the endpoints lead to several clusters that have \
+            leaders. For `serve`: the directory belongs to another node or cluster, or lost its data. For `init`: an \
+            empty node has seen a cluster
             """
         }
     }

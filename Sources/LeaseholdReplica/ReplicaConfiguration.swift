@@ -80,7 +80,7 @@ package struct ReplicaConfiguration: Sendable {
     package var admissionLimits = AdmissionLimits()
     /// The highest command level that this node supports. Only tests of mixed versions change it.
     package var knownLevel = Settings.knownLevel
-    /// How fast two clocks may drift apart, in parts per million. Sent to clients.
+    /// How far the rate of each clock may differ from true time, in parts per million. Sent to clients.
     static let clockDriftPartsPerMillion: UInt32 = 10_000
     /// The safety margin that clients subtract from the validity of a lease. Sent to clients.
     static let validityMargin: Nanoseconds = .milliseconds(10)

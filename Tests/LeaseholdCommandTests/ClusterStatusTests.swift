@@ -76,7 +76,7 @@ final class ClusterStatusTests: XCTestCase {
             "certificate_expires_soon": false, "certificate_invalid": null, "plaintext_connections": null, "disk": null}], \
             "quarantine_ms": 0, "problems": [{"code": "node_unreachable", "node": 3, \
             "cause": "no status from 127.0.0.1:7403: no answer", \
-            "next_step": "check the machine, the network and firewalls"}]}
+            "next_step": "check the machine, and look for a firewall or a network partition"}]}
             """)
         assertContains(cluster.table(isWide: false), "unreachable")
         let table = cluster.table(isWide: true)

@@ -6,7 +6,8 @@ extension LeaseClient {
     /// Each handler has a thread of its own, which calls it with one event at a time. A handler that blocks delays
     /// neither a renewal nor another handler. If too many events wait for it, further ones are dropped, and
     /// ``LeaseClient/Event/eventsDropped(_:)`` reports their number. A client without handlers writes failures and
-    /// hangs of bodies, lost leases and failed releases to standard error.
+    /// hangs of bodies, lost leases, failed acquires and releases, and the coming expiry of its identity to
+    /// standard error.
     ///
     /// ```swift
     /// struct LossLogger: LeaseClient.EventHandler {

@@ -96,7 +96,7 @@ extension CommandError {
         let silent = endpoints.filter { !running.contains($0) }
         return CommandError(
             .notReady,
-            "the cluster is not bootstrapped: empty nodes are running at \(list(running))"
+            "the cluster is not initialized: empty nodes are running at \(list(running))"
                 + (silent.isEmpty ? "" : ", and none answers at \(list(silent))")
                 + ". A new cluster needs all its nodes, and then leasehold init. The log of each says what it waits for"
         )

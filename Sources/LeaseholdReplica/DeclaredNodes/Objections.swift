@@ -249,7 +249,7 @@ extension Automation {
         if let problem = objections.current?.problem, !wasSuspended {
             output.log(.warning, "suspended", "this node is suspended: \(problem.cause); \(problem.nextStep)")
         } else if objections.current == nil, wasSuspended {
-            output.log(.info, "suspension_ended", "the objection against this node no longer counts")
+            output.log(.info, "suspension_ended", "this node is no longer suspended, and may vote again")
         }
     }
 }

@@ -97,7 +97,7 @@ extension MembershipOperations {
             && raft.membershipChangeInProgress == nil
         guard shouldLogRemoval(isRemoved: isRemoved) else { return }
         output.hit(.removalDetected)
-        let advice = "it joins again with a new ID if the leader declares it; otherwise stop it"
+        let advice = "it joins again with a new ID if it is in the leader's --nodes; otherwise stop it"
         output.log(.warning, "removed", "this node was removed from the cluster; \(advice)")
     }
 }

@@ -26,7 +26,8 @@ extension Replica {
         page.addGauge("leasehold_state_limit_bytes", "The setting state-bytes.", machine.settings.stateBytes)
         let largest = machine.largestIdentity ?? (name: "", bytes: 0)
         page.addGauges(
-            "leasehold_identity_state_bytes", "The state of the largest identity, from a quarter of the limit.",
+            "leasehold_identity_state_bytes",
+            "The state that the largest identity uses, once that is a quarter of the limit or more.",
             by: "identity", [(largest.name, UInt64(largest.bytes))])
         output.metrics.value.write(to: &page)
         admission.throttled.write(to: &page)

@@ -49,7 +49,7 @@ extension Replica {
         if raft.isYieldingForStall, health.commitStallLog.allow(now: now.monotonic) {
             log(
                 .warning, "leader_stalled",
-                "entries wait too long for a majority or for this disk; transferring leadership")
+                "commits are slow, so this leader steps down; check its disk and its links to the other nodes")
         }
         let isLow = journal.isDiskLow
         if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }

@@ -157,7 +157,9 @@ package struct Server: ~Copyable {
                     "node \(id) clients \(configuration.clientEndpoint) peers "
                         + "\(configuration.peerEndpoint) data \(configuration.directory)\(tlsNote(certificates))"))
             if openableClients < configuration.maxClients ?? usualClients {
-                let message = "at most \(maxClients) clients can connect, because the limit for open files is too low"
+                let message =
+                    "at most \(maxClients) clients can connect, because the limit for open files is too low; "
+                    + "raise LimitNOFILE, or ulimit -n"
                 server.log.write(LogLine(.warning, "few_descriptors", message))
             }
             if !isDirectoryLocked {

@@ -24,7 +24,7 @@ package struct LinkError: Hashable, Sendable {
 
     var nextStep: String {
         switch kind {
-        case .silent: "check the machine, the network and firewalls"
+        case .silent: "check the machine, and look for a firewall or a network partition"
         case .notListening: "start it, or read its log"
         case .unresolvable: "correct the DNS record or the name"
         case .certificate: "use valid certificates of one CA"

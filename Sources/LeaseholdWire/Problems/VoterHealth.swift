@@ -72,7 +72,7 @@ package struct VoterHealth: Hashable, Sendable {
         case nil:
             let missing = voters.filter { !areLinked(id, $0) }
             let cause = "it has no connection with \(missing.count == 1 ? "node" : "nodes") \(NodeID.list(missing))"
-            return Problem(.linkDown, cause, next: "if that lasts, check the network and firewalls")
+            return Problem(.linkDown, cause, next: "if that lasts, look for a firewall or a network partition")
         }
     }
 

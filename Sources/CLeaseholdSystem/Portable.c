@@ -289,9 +289,9 @@ int32_t leasehold_signals_create(const int32_t *signals, int32_t count) {
             return pending;
         }
         leasehold_poller_add(queue, pending, leasehold_event_readable, (uint64_t)number);
-        sigaction(number, &action, NULL);
         // Unless these two are blocked, the kernel restarts a background process's call to its terminal without end.
         bool is_terminal_access = number == SIGTTIN || number == SIGTTOU;
+        if (!is_terminal_access) sigaction(number, &action, NULL);
         sigaddset(is_terminal_access ? &blocked : &handled, number);
     }
     pthread_sigmask(SIG_BLOCK, &blocked, NULL);
@@ -307,14 +307,19 @@ int32_t leasehold_signals_next(int32_t descriptor) {
     return -EAGAIN;
 }
 
-void leasehold_preserve_signals(void) {
+void leasehold_block_queued_signals(sigset_t *previous_mask) {
+    sigset_t queued;
+    sigemptyset(&queued);
     for (int number = 1; number < NSIG; number++) {
-        if (!pending_signals[number].exists) continue;
-        sigset_t blocked;
-        sigemptyset(&blocked);
-        sigaddset(&blocked, number);
-        pthread_sigmask(SIG_BLOCK, &blocked, NULL);
-        if (drain_pipe(pending_signals[number].descriptor)) raise(number);
+        if (pending_signals[number].exists) sigaddset(&queued, number);
+    }
+    pthread_sigmask(SIG_BLOCK, &queued, previous_mask);
+}
+
+void leasehold_preserve_signals(void) {
+    leasehold_block_queued_signals(NULL);
+    for (int number = 1; number < NSIG; number++) {
+        if (pending_signals[number].exists && drain_pipe(pending_signals[number].descriptor)) raise(number);
     }
 }
 

@@ -9,6 +9,7 @@
 #include "CLeaseholdSystem.h"
 
 #include <errno.h>
+#include <signal.h>
 
 // Returns the result of a call, or the negative error number.
 static inline long checked(long result) { return result < 0 ? -(long)errno : result; }
@@ -24,6 +25,8 @@ enum { portable_descriptors_max = 10240 };
 
 // Must precede the close of a descriptor.
 void leasehold_forget_descriptor(int32_t descriptor);
+// Blocks the signals of all queues in this thread. The argument may be NULL.
+void leasehold_block_queued_signals(sigset_t *previous_mask);
 // Before exec: blocks the signals of all queues, and returns the pending ones to the kernel.
 void leasehold_preserve_signals(void);
 // For the parent, before fork. Returns a negative error number if it fails.

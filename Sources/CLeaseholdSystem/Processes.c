@@ -39,8 +39,9 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
     for (int target = 0; target < 3; target++) {
         if (streams[target] >= 0 && dup2(streams[target], target) < 0) goto failed;
     }
-    if (options->own_group && setpgid(0, 0) < 0) goto failed;
     if (options->before_exec != NULL && !receive_permission(report)) _exit(127);
+    // After the wait, because on macOS this call can fail while the parent makes the same call.
+    if (options->own_group && getpgrp() != getpid() && setpgid(0, 0) < 0) goto failed;
     // If the terminal has disappeared, the program still runs.
     if (options->terminal >= 0) leasehold_terminal_set_group(options->terminal, getpid());
     if (options->inherited_descriptor >= 0 && fcntl(options->inherited_descriptor, F_SETFD, 0) < 0) goto failed;
@@ -89,14 +90,22 @@ int32_t leasehold_spawn(const leasehold_spawn_options *options) {
     // If this process was started with the signal ignored, the exit status of the child would be lost.
     if (leasehold_is_ignored(SIGCHLD)) signal(SIGCHLD, SIG_DFL);
     pid_t parent = getpid();
+#ifdef LEASEHOLD_PORTABLE
+    // As on Linux, the child must begin with these signals blocked. Their handlers would write to the parent's pipes.
+    sigset_t mask;
+    leasehold_block_queued_signals(&mask);
+#endif
     pid_t child = fork();
     if (child == 0) {
         close(report[0]);
         exec_child(options, parent, report[1]);
     }
     int error = child < 0 ? errno : 0;
+#ifdef LEASEHOLD_PORTABLE
+    pthread_sigmask(SIG_SETMASK, &mask, NULL);
+#endif
     if (child > 0 && options->before_exec != NULL) {
-        // The child may not have created its group yet.
+        // The function may need the group.
         if (options->own_group) setpgid(child, child);
         options->before_exec(child, options->context);
         // This process still has the other end, so the write cannot raise SIGPIPE.

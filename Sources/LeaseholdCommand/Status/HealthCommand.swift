@@ -45,7 +45,7 @@ extension Subcommand {
 
 /// The health of one node.
 package struct NodeHealth: Sendable {
-    /// Nil if the node is running but reports no status: its cluster is not bootstrapped, or it accepts no more
+    /// Nil if the node is running but reports no status: its cluster is not initialized, or it accepts no more
     /// clients.
     package let status: NodeStatus?
 
@@ -55,7 +55,13 @@ package struct NodeHealth: Sendable {
     /// Asks the node. Throws if it does not answer.
     init(at address: Endpoint, isDefault: Bool = false, timeout: Nanoseconds) throws(CommandError) {
         let probe = try ClusterProbe.askOrFail(.status, at: [address], within: timeout)
-        if let mistake = probe.mistake(areDefault: isDefault) { throw mistake }
+        if isDefault, probe.failures.contains(where: { $0.cause == .notListening }) {
+            throw CommandError(
+                .unreachable,
+                "\(address): connection refused; start the node or leasehold dev, or give the node's ADDRESS as an argument"
+            )
+        }
+        if let mistake = probe.mistake(areDefault: false) { throw mistake }
         status = probe.nodes.first?.status
         guard status != nil || probe.failures.contains(where: \.cause.hasReachedNode) else { throw probe.error() }
     }

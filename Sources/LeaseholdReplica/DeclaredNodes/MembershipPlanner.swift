@@ -115,7 +115,8 @@ struct MembershipPlanner {
             }
             guard report.cluster == membership.predecessor, !own.restore.hasMetRival else {
                 return .blocked(
-                    "\(name) belongs to another cluster, \(report.cluster); correct the list or the volume, or \(Enrollment.rivalAdvice)"
+                    "\(name) belongs to another cluster, \(report.cluster); correct the list or the volume, "
+                        + "or keep one cluster (manual: operate/backup-and-restore.md, If the restore was a mistake)"
                 )
             }
             return .later("\(name) follows the restore once it has had no leader for \(AutomationTimes.restoreDelay)")
@@ -144,6 +145,10 @@ struct MembershipPlanner {
         let subject = "removing \(undeclared.map(describe).joined(separator: ", "))"
         let remaining = membership.members.filter { membership.isVoter($0.id) && isDeclared($0) }
         guard remaining.count >= Self.minVoters else {
+            // A learner that cannot become a voter is reported by its own step.
+            let hasEnoughLearners =
+                Set(membership.members.filter(isDeclared).map(\.peerAddress)).count >= Self.minVoters
+            if hasEnoughLearners { return .later("\(subject) follows once the learners vote") }
             return .blocked("\(subject) would leave fewer than \(Self.minVoters) voters")
         }
         var agreeing = 0

@@ -15,7 +15,7 @@ package struct LeaderHint: Hashable, Sendable {
             switch self {
             case .noCluster:
                 "the node belongs to no cluster yet: for a new cluster, start all nodes and run leasehold init; "
-                    + "otherwise it waits to join"
+                    + "otherwise it waits to join, or for a restore if most disks are lost"
             case .noQuorum(let reached, let voters) where reached > voters / 2:
                 "no majority elects a leader, although the node reaches \(reached) of \(voters) voters; see "
                     + "leasehold status"

@@ -11,6 +11,13 @@ final class MembershipPlannerTests: XCTestCase {
     private func changes(_ scene: DeclaredScene, after seconds: Int64, silent: [UInt64] = [], diverged: [String] = [])
         -> [MembershipChange]
     {
+        steps(scene, after: seconds, silent: silent, diverged: diverged)
+            .compactMap { if case .change(let change, _) = $0 { change } else { nil } }
+    }
+
+    private func steps(_ scene: DeclaredScene, after seconds: Int64, silent: [UInt64], diverged: [String] = [])
+        -> [MembershipPlanner.Step]
+    {
         var timers = MemberTimers()
         for second in 0...seconds {
             let now = DeclaredScene.now - .seconds(seconds - second)
@@ -25,7 +32,17 @@ final class MembershipPlannerTests: XCTestCase {
         let planner = MembershipPlanner(
             list: scene.list, own: scene.own, membership: scene.membership, timers: timers, discovery: scene.discovery,
             maxSilence: .seconds(3), now: DeclaredScene.now, diverged: diverged)
-        return planner.steps.compactMap { if case .change(let change, _) = $0 { change } else { nil } }
+        return planner.steps
+    }
+
+    func testExchangeOfANameNeedsNoOperatorWhileTheLearnerAnswers() {
+        func isBlocked(list: String, silent: [UInt64] = []) -> Bool {
+            steps(DeclaredScene(list: list, voters: "abc", learners: "d"), after: 5, silent: silent)
+                .contains { if case .blocked = $0 { true } else { false } }
+        }
+        XCTAssertFalse(isBlocked(list: "abd"))
+        XCTAssertTrue(isBlocked(list: "abd", silent: [4]))
+        XCTAssertTrue(isBlocked(list: "ad"))
     }
 
     func testSilenceAloneRemovesNobody() {

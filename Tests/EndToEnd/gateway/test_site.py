@@ -18,6 +18,7 @@ SEARCHES = {
     "timeout": "operate/troubleshooting.html",
     "unreachable": "operate/troubleshooting.html",
     "connection refused": "operate/troubleshooting.html",
+    "network partition": "operate/troubleshooting.html",
     "split brain": "use/guarantees.html",
 }
 #: For each library, the pages to open from its reference, and words that the last one must show.

@@ -146,9 +146,8 @@ struct MembershipPlanner {
         let remaining = membership.members.filter { membership.isVoter($0.id) && isDeclared($0) }
         guard remaining.count >= Self.minVoters else {
             // A learner that cannot become a voter is reported by its own step.
-            let hasEnoughLearners =
-                Set(membership.members.filter(isDeclared).map(\.peerAddress)).count >= Self.minVoters
-            if hasEnoughLearners { return .later("\(subject) follows once the learners vote") }
+            let joinedCount = list.names.count { name in membership.members.contains { $0.peerAddress == name } }
+            if joinedCount >= Self.minVoters { return .later("\(subject) follows once the learners vote") }
             return .blocked("\(subject) would leave fewer than \(Self.minVoters) voters")
         }
         var agreeing = 0

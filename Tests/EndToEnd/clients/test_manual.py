@@ -43,9 +43,11 @@ REPEATED_EXAMPLES = {"clients/python.md": "jobs/scheduler", "clients/go.md": "or
 
 def runs(page, *headings):
     """Gives a test the examples below these headings, once for each tab. A section without tabs serves all languages."""
-    found, cases = examples(page), []
+    # JSON and text are output.
+    found = {key: code for key, code in examples(page).items() if key[1] not in ("json", "text")}
+    cases = []
     for language in [key[1] for key in found if key[::2] == (headings[0], 0)]:
-        keys = [[key for key in found if key[0] == heading and key[1] != "json"] for heading in headings]
+        keys = [[key for key in found if key[0] == heading] for heading in headings]
         keys = [key for section in keys for key in section if len(section) == 1 or key[1] == language]
         RUN_HERE.update((page, *key) for key in keys)
         cases.append(pytest.param([(key[1], found[key]) for key in keys], id=language))

@@ -232,7 +232,7 @@ def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
     survivor.shell(block(RESTORE_PAGE, "--force --uncommitted") + block(RESTORE_PAGE, "runuser"))
     assert wait_until_as_declared(operator)["cluster"] != old
     assert survivor.service("MainPID") == pid and survivor.path("/var/lib/leasehold/previous/identity").exists()
-    operator.shell(block(RESTORE_PAGE, "backup end-quarantine"))
+    operator.shell(block(RESTORE_PAGE, "end-quarantine --force"))
     assert int(operator.json("acquire after")["token"]) > token
 
 
@@ -314,7 +314,7 @@ def test_volume_snapshot_is_restored(machines, operator):
     for machine in machines:
         machine.shell("systemctl start leasehold")
     assert wait_until_as_declared(operator)["cluster"] != old
-    operator.shell(block(RESTORE_PAGE, "backup end-quarantine"))
+    operator.shell(block(RESTORE_PAGE, "end-quarantine --force"))
     assert int(operator.json("acquire after")["token"]) > token
 
 

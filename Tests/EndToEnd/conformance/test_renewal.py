@@ -7,7 +7,7 @@ import time
 import pytest
 
 from harness.driver import TIMEOUT
-from harness.fault_proxy import DROP
+from harness.fault_proxy import DROP, DROP_RESPONSE
 from harness.timing import say, wait_for
 
 
@@ -121,6 +121,20 @@ def test_rule06_attempts_at_silent_nodes_slow_down(lab):
     # A busy machine can only lower the count. An attempt each second gives 20.
     time.sleep(20)
     assert len(proxy.connections) < 17, f"{len(proxy.connections)} connections in 20 s"
+
+
+@pytest.mark.not_for("swift", reason="its requests share one connection")
+def test_rule06_waiter_sends_no_acquire_while_it_cancels_the_previous_acquire(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    proxy.once(lab.name, DROP_RESPONSE, then=DROP)
+    call = driver.hold(lab.name, ttl=60, wait="forever")
+    cancel, *_ = wait_for(lambda: [one for one in proxy.requests if one.is_command("cancel")], 30, "a cancel")
+    time.sleep(6)
+    # The last attempt of the first acquire can arrive a moment after the cancel.
+    assert not [one for one in proxy.requests if one.is_command("acquire") and one.time > cancel.time + 2]
+    proxy.heal()
+    proxy.reset()
+    call.started()
 
 
 def test_rule06_pauses_of_a_renewal_stay_within_a_tenth_of_the_ttl(lab):

@@ -228,10 +228,30 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 		if err := sleep(ctx, min(pause, a.timeLeft())); err != nil {
 			return status, err
 		}
+		if err := a.awaitCleanup(ctx); err != nil {
+			return status, err
+		}
 		if a.timeLeft() <= 0 {
 			return status, timeoutErr
 		}
 	}
+}
+
+// awaitCleanup waits until the previous claim is given up, or the acquisition's time is over. A new claim would queue
+// behind that claim, and its requests would add to the load of a slow cluster (rule 6).
+func (a *acquisition) awaitCleanup(ctx context.Context) error {
+	if a.cleanup == nil {
+		return nil
+	}
+	timer := time.NewTimer(a.timeLeft())
+	defer timer.Stop()
+	select {
+	case <-a.cleanup.done:
+	case <-timer.C:
+	case <-ctx.Done():
+		return contextError(ctx)
+	}
+	return nil
 }
 
 // canStartWork reports whether a grant needs no renewal first. wasGranted says that it was known before the request.

@@ -5,7 +5,7 @@ import type { QueueEntry } from "./local-queues.js";
 import { backoff, codeOf, endReason, endsStandby, isOutage, silenceFor } from "./policy.js";
 import { findHolder } from "./reads.js";
 import { RENEWAL_TIMEOUT_MS } from "./renewer.js";
-import { CLEANUP_WAIT_MS, type Session, type StandbyLog } from "./session.js";
+import type { Session, StandbyLog } from "./session.js";
 import { pause, waitFor } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";
 import type { LeaseHolder, LeaseRecord } from "./types.js";
@@ -103,8 +103,8 @@ export class Acquisition {
       const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#waitingTtlMs / 5 : Infinity);
       const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
       await pause(clock, pauseMs, this.#signal);
-      // A new claim must not queue behind the old one.
-      if (this.cleanup) await waitFor(clock, this.cleanup, clock.now() + CLEANUP_WAIT_MS, this.#signal);
+      // A new claim must not queue behind the old one, or add to the load of a slow cluster (rule 6).
+      if (this.cleanup) await waitFor(clock, this.cleanup, this.#waitUntil, this.#signal);
     }
   }
 

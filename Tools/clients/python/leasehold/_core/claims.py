@@ -198,7 +198,11 @@ class ClaimTable:
             elif claim.phase is Phase.WAITING and now >= claim.due_at:
                 self._send_poll(claim, now)
             elif claim.phase is Phase.ACQUIRING and now >= claim.due_at:
-                self._send_acquire(claim, now)
+                if claim.cleanup is None:
+                    self._send_acquire(claim, now)
+                else:
+                    # A new claim must not queue behind the old one, or add to the load of a slow cluster (rule 6).
+                    claim.due_at = now + claim.silence / 4
             self._timers.set(claim, self._timer_of(claim, now))
         if needs_renewal:
             self._renew(self._joinable.take_due(now), now)

@@ -12,7 +12,7 @@ extension Page {
           { name: "others", test: /./, color: ["#8b7355", "#c4a882"], most: 150 },
         ];
         const groupColors = { packets: "#d97706", partitions: "#db2777", crashes: "#57606a", pauses: "#ca8a04",
-          disks: "#7c3aed", clocks: "#0891b2", clients: "#65a30d", faults: "#57606a" };
+          disks: "#7c3aed", clocks: "#0891b2", clients: "#65a30d", others: "#57606a" };
         const dark = () => document.documentElement.dataset.theme === "dark";
         const css = name => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
         const termColor = (term, alpha) =>

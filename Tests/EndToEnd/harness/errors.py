@@ -52,7 +52,7 @@ _ERRORS |= {f"future_{name}": 200 for name in _CLASSES}
 _TEXT = b"\x01\x00x"
 _DETAILS = {
     "ttl_out_of_range": struct.pack("<QQ", 10**9, 10**10),
-    "held": struct.pack("<QQ", 1, 10**9) + _TEXT * 3,
+    "held": struct.pack("<QQ", 1, 10**9) + _TEXT * 3 + b"\x00",
     "lost": struct.pack("<BH", 2, 0),
     "quarantined": struct.pack("<Q", 10**8),
     "quota_exceeded": struct.pack("<Q", 1) + _TEXT,

@@ -182,11 +182,13 @@ package struct GatewayCore {
         let wallTime = driver.wallTime
         for slot in connections.indices {
             guard let id = connections[slot].id else { continue }
-            if connections[slot].validity?.isNearEnd(at: wallTime) == true {
+            if let validity = connections[slot].validity, validity.isNearEnd(at: wallTime) {
                 let age = now - connections[slot].openedAt
                 let isReportDue = (checkCount + slot) % Self.checksPerHeartbeat == 0
                 if isReportDue { checkCertificate(of: id, presentedAt: wallTime - age) }
-                if age >= ClientTrouble.connectionLifetime { retire(id, now) }
+                // Only a new connection shows whether the client has renewed its certificate.
+                let predatesWarning = !validity.isNearEnd(at: wallTime - age)
+                if predatesWarning || age >= ClientTrouble.connectionLifetime { retire(id, now) }
                 guard isCurrent(id) else { continue }
             }
             let unreadBytes = driver.queuedBytes(for: id)

@@ -31,7 +31,9 @@ extension Replica {
             // A channel ends with its credential's last request, so that credential is still in use.
             let age = session.connection.isChannel ? .zero : now - session.openedAt
             warnIfProofEnds(session, presentedAt: sessions.credentialClock.now - age)
-            if age >= ClientTrouble.connectionLifetime { closeConnection(session.connection) }
+            // Only a new connection shows whether the client has renewed its proof.
+            let predatesWarning = !session.isWarned && !session.connection.isChannel
+            if predatesWarning || age >= ClientTrouble.connectionLifetime { closeConnection(session.connection) }
         }
     }
 

@@ -22,6 +22,6 @@ package struct ClientTrouble: Hashable, Sendable {
     /// The text for the log of the client.
     package var warning: String { "\(problem.cause); \(problem.nextStep)" }
 
-    /// How long a connection with a proof that will soon end stays open. Only the next one can show a new proof.
+    /// How long a connection stays open after its warning. Only the next connection can show a new proof.
     package static var connectionLifetime: Nanoseconds { .seconds(600) }
 }

@@ -20,6 +20,9 @@ final class GatewayHarness: GatewayDriver {
     var silentReaders: [Identity] = []
     var metrics = MetricsPage()
     var now = MonotonicTime(1_000_000_000)
+    var wallTime = WallTime.zero
+    /// The validity of the certificate of each new connection.
+    var certificateValidity: CertificateValidity?
     private var clients: [ClientCore] = []
     private var gateway: GatewayCore?
 
@@ -43,6 +46,12 @@ final class GatewayHarness: GatewayDriver {
         gateway?.accept(id, from: "\(host):\(id.slot)", now)
         if !bytes.isEmpty { gateway?.receive(id, now) }
         return id.slot
+    }
+
+    /// Sends bytes on an open connection, from the side of its client.
+    func receive(_ bytes: [UInt8], on index: Int) {
+        connections[index].input += bytes
+        gateway?.receive(ConnectionID(slot: index, generation: 1), now)
     }
 
     /// Lets the cluster accept identities, so that their next requests need no check.
@@ -124,7 +133,7 @@ final class GatewayHarness: GatewayDriver {
         return identity
     }
 
-    func validity(of id: ConnectionID) -> CertificateValidity? { nil }
+    func validity(of id: ConnectionID) -> CertificateValidity? { certificateValidity }
 
     func expiredIdentity(of id: ConnectionID) -> Identity? { nil }
 
@@ -148,6 +157,5 @@ final class GatewayHarness: GatewayDriver {
     func drawBits() -> UInt64 { 1 }
     func processMetrics() -> MetricsPage { metrics }
     var dialFailure: String? { nil }
-    var wallTime: WallTime { .zero }
     var isNodeReady: Bool { true }
 }

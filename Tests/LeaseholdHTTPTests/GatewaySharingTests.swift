@@ -202,6 +202,22 @@ final class GatewaySharingTests: XCTestCase {
         assertAll(flood) { gateway.connections[$0].statuses == [200] }
     }
 
+    func testConnectionFromBeforeTheWarningPeriodIsRetired() {
+        let gateway = GatewayHarness()
+        gateway.certificateValidity = CertificateValidity(from: .zero, until: .zero + .seconds(100))
+        gateway.wallTime = .zero + .seconds(74)
+        let unwarned = gateway.connect("client/a")
+        gateway.now = gateway.now + .seconds(2)
+        gateway.wallTime = gateway.wallTime + .seconds(2)
+        let warned = gateway.connect("client/a")
+        gateway.turn()
+        for caller in [unwarned, warned] { gateway.receive(GatewayHarness.request("GET /livez"), on: caller) }
+        gateway.turn()
+        XCTAssertEqual(gateway.connections.map(\.statuses), [[200], [200]])
+        XCTAssertFalse(gateway.connections[unwarned].isOpen)
+        XCTAssertTrue(gateway.connections[warned].isOpen)
+    }
+
     func testRetiredConnectionEndsAfterItsNextResponse() {
         let gateway = GatewayHarness()
         let caller = gateway.connect("client/a", sending: GatewayHarness.request("GET /livez"))

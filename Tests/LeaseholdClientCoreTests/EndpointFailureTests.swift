@@ -31,6 +31,20 @@ final class EndpointFailureTests: XCTestCase {
         XCTAssertEqual(harness.core.lastFailure?.cause, .closed)
     }
 
+    func testRenewalInFlightAtTheExpiryDoesNotHideTheLastAnswer() throws {
+        // The lease expires a little before its TTL of 15 seconds.
+        let grantedAt = harness.now
+        while harness.now < grantedAt + .milliseconds(14_300) {
+            for request in harness.takeRequests() { harness.notLeader(request, nil) }
+            for ping in harness.takePings() { harness.pong(ping, leader: nil) }
+            harness.run(.milliseconds(20))
+        }
+        harness.run(until: grantedAt + .milliseconds(14_800))
+        XCTAssertFalse(harness.requests.isEmpty)
+        harness.run(until: grantedAt + .seconds(15))
+        XCTAssertEqual(harness.core.lastFailure?.cause, .noLeader)
+    }
+
     func testRefusalIsForgottenAfterASuccess() throws {
         var renewal = try nextRenewal()
         harness.refuse(renewal, Refusal(.overloaded, message: "the log is full"))

@@ -258,9 +258,12 @@ extension ClientCore {
     }
 
     /// Records that an attempt was not answered in time.
-    mutating func handleTimeout(of attempt: Attempt) {
+    /// - Parameter wasCutShort: Whether its leases expired before its timeout. An earlier failure then explains more.
+    mutating func handleTimeout(of attempt: Attempt, wasCutShort: Bool = false) {
         let isSilent = connections.endpoints[attempt.endpoint].lastAnsweredAt <= attempt.sentAt
-        record(.requestTimeout(isNodeSilent: isSilent), at: attempt.endpoint)
+        if !wasCutShort || failure(at: attempt.endpoint) == nil {
+            record(.requestTimeout(isNodeSilent: isSilent), at: attempt.endpoint)
+        }
         if attempt.isForwarded {
             // Either the follower does not reach the leader, or this client does not reach the follower.
             handleForwardingFailure(of: attempt.endpoint, isTimeout: true)

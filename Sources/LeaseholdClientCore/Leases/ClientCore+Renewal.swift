@@ -46,7 +46,8 @@ extension ClientCore {
     /// Handles a renewal that was not sent or not answered in time.
     mutating func handleRenewalTimeout(_ index: Int) {
         if requests[index].phase == .inFlight, let attempt = requests[index].attempts.last {
-            handleTimeout(of: attempt)
+            let wasCutShort = requests[index].deadline - attempt.sentAt < requests[index].attemptTimeout
+            handleTimeout(of: attempt, wasCutShort: wasCutShort)
             // This counts even if the leader has sent something since: the path may lose only large requests.
             if !attempt.isForwarded, connections.leader == attempt.endpoint {
                 connections.recordDirectPathFailure(

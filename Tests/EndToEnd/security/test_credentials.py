@@ -108,19 +108,21 @@ def test_only_clients_get_credentials(cluster, identity):
 
 
 def test_credential_expires_on_open_connections_and_for_new_ones(cluster):
-    created = cluster.admin.value(None, "credential", "create", "client/worker", "--ttl", "4s")
+    created = cluster.admin.value(None, "credential", "create", "client/worker", "--ttl", "20s")
     node, secret = cluster.nodes[1], created["secret"]
-    connection = Connection(node.client_address, tls=trust_of(cluster), credential=secret.encode(), timeout=10)
     caller = Caller(node.http_address, tls=trust_of(cluster), credential=secret)
-    caller.get(f"{API}lease/a")
     (listed,) = [
         credential for credential in cluster.admin.value(None, "credential", "list") if credential["id"] == created["id"]
     ]
-    assert 4_000 <= listed["expires_at_ms"] - listed["created_at_ms"] <= 5_000, "lifetime in the list"
-    with pytest.raises(Closed):
-        while True:
-            connection.receive(20)
-    assert time.time() * 1_000 >= listed["expires_at_ms"], "the connection has ended early"
+    assert 20_000 <= listed["expires_at_ms"] - listed["created_at_ms"] <= 21_000, "lifetime in the list"
+    # The first connection ends in the last quarter, so that a client can present a new credential.
+    for ends_at_ms in (listed["expires_at_ms"] - 5_000, listed["expires_at_ms"]):
+        caller.get(f"{API}lease/a")
+        connection = Connection(node.client_address, tls=trust_of(cluster), credential=secret.encode(), timeout=10)
+        with pytest.raises(Closed):
+            while True:
+                connection.receive(30)
+        assert time.time() * 1_000 >= ends_at_ms, "the connection has ended early"
     assert "has expired" in client(cluster, secret, node.client_address).failure(77, "unauthenticated", "list")["message"]
     caller.get("/metrics", 401)
     wait_for(lambda: caller.ask("GET", f"{API}lease/a")[0] == 401, 10, "the refusal of a read")

@@ -148,14 +148,10 @@ struct Runner: ~Copyable {
         try session.loop.watch(channel)
         while true {
             receiveMessages(channel, &run)
-            if run.mustKillAll(now: SystemClocks.monotonic) {
-                try killAll(&run, guardian: guardian)
-                // The guardian would do this, but it is gone.
-                if run.outcome != nil {
-                    JobControl(runner: .current).reclaimForeground(from: ProcessGroup(id: run.commandID ?? 0))
-                }
-            }
+            if run.mustKillAll(now: SystemClocks.monotonic) { try killAll(&run, guardian: guardian) }
             if let outcome = run.outcome {
+                // The command's group still has the terminal if the guardian was killed, or if exec has failed.
+                JobControl(runner: .current).reclaimForeground(from: ProcessGroup(id: run.commandID ?? 0))
                 // The process may have been paused between two turns.
                 recordTurn(in: &run, dueAt: session.loop.cores[session.coreIndex].deadline)
                 if run.hasLostGuardian, case .ended = outcome {

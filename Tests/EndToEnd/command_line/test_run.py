@@ -1,5 +1,6 @@
 """`leasehold run`: the commands of successive holders never overlap, whichever process is killed or stopped."""
 
+import contextlib
 import os
 import pathlib
 import random
@@ -180,21 +181,15 @@ def test_waiting_runner_runs_its_command_after_an_upgrade_has_replaced_the_progr
     assert waiting.wait(30) == 7, "exit status of a command whose runner's program was replaced"
 
 
-def test_script_gets_its_terminal_back_after_the_guardian_was_killed(stage, cluster):
+@contextlib.contextmanager
+def script_that_reads_after_run(cluster, command, status):
+    """Yields a script and its terminal. After the block, `run` must exit and return the terminal to the script."""
     near, far = os.openpty()
     # The first terminal that a session leader opens becomes its controlling terminal.
-    script = """exec <>"$0" >&0 2>&0; "$1" run jobs/terminal --ttl 60s --endpoints "$2" -- sleep 1000; echo "status $?"
+    script = f"""exec <>"$0" >&0 2>&0; "$1" run jobs/terminal --ttl 60s --endpoints "$2" -- {command}; echo "status $?"
         read word; echo "read $word" """
     shell = processes.start(["sh", "-c", script, os.ttyname(far), cluster.binary, cluster.endpoints], start_new_session=True)
-
-    def command():
-        for runner in processes.children_of(shell.pid):
-            for guardian in processes.children_of(runner):
-                if os.tcgetpgrp(near) in processes.children_of(guardian):
-                    return guardian
-        return None
-
-    os.kill(wait_for(command, 30, "a command in the foreground of its terminal"), signal.SIGKILL)
+    yield shell, near
     shown = b""
 
     def shows(words):
@@ -203,9 +198,30 @@ def test_script_gets_its_terminal_back_after_the_guardian_was_killed(stage, clus
             shown += os.read(near, 4096)
         return words in shown
 
-    wait_for(lambda: shows(b"status 137"), 30, "the end of the run")
+    wait_for(lambda: shows(b"status %d" % status), 30, "the end of the run")
     os.write(near, b"hello\n")
     wait_for(lambda: shows(b"read hello"), 30, "a line from the terminal")
     shell.wait(30)
     os.close(near)
     os.close(far)
+
+
+def test_script_gets_its_terminal_back_after_the_guardian_was_killed(cluster):
+    with script_that_reads_after_run(cluster, "sleep 1000", status=137) as (shell, terminal):
+
+        def guardian_of_foreground():
+            for runner in processes.children_of(shell.pid):
+                for guardian in processes.children_of(runner):
+                    if os.tcgetpgrp(terminal) in processes.children_of(guardian):
+                        return guardian
+            return None
+
+        os.kill(wait_for(guardian_of_foreground, 30, "a command in the foreground of its terminal"), signal.SIGKILL)
+
+
+def test_script_gets_its_terminal_back_after_a_command_that_cannot_start(cluster, tmp_path):
+    program = tmp_path / "program"
+    program.write_text("#!/missing/interpreter\n")
+    program.chmod(0o755)
+    with script_that_reads_after_run(cluster, program, status=127):
+        pass

@@ -137,6 +137,16 @@ def test_rule06_waiter_sends_no_acquire_while_it_cancels_the_previous_acquire(la
     call.started()
 
 
+@pytest.mark.not_for("swift", reason="its requests share one connection")
+def test_rule06_wait_that_ends_during_the_cancel_sends_no_last_acquire(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    proxy.once(lab.name, DROP_RESPONSE, then=DROP)
+    call = driver.hold(lab.name, ttl=60, wait=8)
+    cancel, *_ = wait_for(lambda: [one for one in proxy.requests if one.is_command("cancel")], 30, "a cancel")
+    assert "error" in call.ended()
+    assert not [one for one in proxy.requests if one.is_command("acquire") and one.time > cancel.time + 2]
+
+
 def test_rule06_pauses_of_a_renewal_stay_within_a_tenth_of_the_ttl(lab):
     driver, proxy = lab.start_behind_proxy()
     tenure = driver.hold(lab.name, ttl=15).started()

@@ -92,20 +92,28 @@ export class Acquisition {
   }
 
   async run(): Promise<Grant> {
-    const { clock } = this.#session;
     for (;;) {
       try {
         return await this.#tryOnce().finally(() => this.#entry?.leave());
       } catch (error) {
         await this.#handleFailure(error);
+        await this.#waitBeforeRetry(error);
       }
-      this.#entry = undefined;
-      const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#waitingTtlMs / 5 : Infinity);
-      const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
-      await pause(clock, pauseMs, this.#signal);
-      // A new claim must not queue behind the old one, or add to the load of a slow cluster (rule 6).
-      if (this.cleanup) await waitFor(clock, this.cleanup, this.#waitUntil, this.#signal);
     }
+  }
+
+  /** Throws `error` if an outage has outlasted the wait. */
+  async #waitBeforeRetry(error: unknown): Promise<void> {
+    const { clock } = this.#session;
+    this.#entry = undefined;
+    const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#waitingTtlMs / 5 : Infinity);
+    const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
+    await pause(clock, pauseMs, this.#signal);
+    if (!this.cleanup) return;
+    // A new claim must not queue behind the old one, or add to the load of a slow cluster (rule 6).
+    await waitFor(clock, this.cleanup, this.#waitUntil, this.#signal);
+    const isOver = clock.now() >= this.#waitUntil;
+    if (isOver && !this.#claim && isOutage(error)) throw error;
   }
 
   /** Throws unless the wait continues (rule 26). */

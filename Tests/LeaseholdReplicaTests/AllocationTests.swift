@@ -20,7 +20,8 @@ final class AllocationTests: XCTestCase {
         }
         var counted: UInt64 = 0
         for round in 0..<400 {
-            node.time += 1_000_000
+            // All rounds end before the node's next periodic check, which allocates and is not on the hot path.
+            node.time += 100_000
             let before = allocations_of_this_thread()
             node.receiveFromClient(frames)
             node.replica.endTurn(now: node.now)
@@ -34,7 +35,7 @@ final class AllocationTests: XCTestCase {
         XCTAssertLessThan(Double(counted) / (200 * 64), 20)
         #else
         // Only tables that double as the log grows.
-        XCTAssertLessThanOrEqual(counted, 16)
+        XCTAssertLessThanOrEqual(counted, 8)
         #endif
         print("\(counted) allocations for \(200 * 64) renewals")
     }

@@ -60,9 +60,11 @@ def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
     assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed\)\n", output), output
 
 
-def test_requests_of_the_manual_record_a_success(address):
-    status, output, error = processes.run(["bash", "-ec", block(PAGE, "curl").replace("127.0.0.1:7601", address)], 60)
+def test_requests_of_the_manual_record_a_success_and_skip_the_second_run(address):
+    script = block(PAGE, "curl").replace("127.0.0.1:7601", address)
+    status, output, error = processes.run(["bash", "-ec", f"{script}\n{script}"], 60)
     assert status == 0, error
+    assert output.count("writing the report") == 1 and "already_done" in output, output
     (job,) = json.loads(output.splitlines()[-1])["jobs"]
     assert job["period_ms"] == 31 * 86_400_000 and job["done"] == ["2026-12"]
 

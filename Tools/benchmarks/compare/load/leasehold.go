@@ -77,7 +77,7 @@ func (n *native) beginCommand(kind byte) []byte {
 func (n *native) execute(command []byte) []byte {
 	answer := n.roundTrip(command, frameAnswer)
 	n.logTime = little.Uint64(answer[8:])
-	return answer[20:]
+	return answer[16:]
 }
 
 func (n *native) acquire(name string) (uint64, bool) {

@@ -54,6 +54,17 @@ struct LayoutTests {
         }
     }
 
+    /// `withoutActuallyEscaping` compiles the length of its file's path into the program. Builds in different folders
+    /// then differ, unless the file has a fixed name.
+    @Test func productionCodeDoesNotDependOnItsPath() throws {
+        for file in try Self.files(below: ["Sources"]) {
+            let code = try Code(path: file)
+            let found = try code.locations(matching: #"\bwithoutActuallyEscaping\b"#)
+            let hasFixedName = try !code.locations(matching: #"#sourceLocation\(file:"#).isEmpty
+            #expect(found.isEmpty || hasFixedName, "\(found) needs #sourceLocation, as in BodyTask.swift")
+        }
+    }
+
     @Test func codeDoesNotReferToExternalPapers() throws {
         let papers = ["DESIGN", "LEASES", "STYLE", "TRAPS", "SIMULATOR", "SWIFT", "CLI"].map {
             $0 + ".md"

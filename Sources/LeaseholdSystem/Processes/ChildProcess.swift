@@ -1,6 +1,10 @@
 internal import CLeaseholdSystem
 package import LeaseholdBase
 
+// `withoutActuallyEscaping` compiles the length of this file's path into the program. A fixed name keeps releases
+// reproducible.
+#sourceLocation(file:"ChildProcess",line:7)
+
 package struct ChildProcess: Hashable, Sendable {
     package let id: Int32
 

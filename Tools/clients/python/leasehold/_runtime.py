@@ -294,8 +294,9 @@ class Runtime:
     def _perform(self, session: CoreHost, effect: Effect) -> None:
         if isinstance(effect, Attempt):
             if self.is_current and not effect.is_aborted:
-                endpoint = session.endpoints[effect.endpoint]
-                self._transport.send(effect, endpoint, session.identity_files, session.handle_end)
+                # The core lists a lone endpoint once for each of its pools.
+                pool, index = divmod(effect.endpoint, len(session.endpoints))
+                self._transport.send(effect, session.endpoints[index], pool, session.identity_files, session.handle_end)
         elif isinstance(effect, Abort):
             self._transport.abort(effect.attempt)
         elif isinstance(effect, Completed):

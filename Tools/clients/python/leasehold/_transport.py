@@ -7,6 +7,7 @@ import errno
 import functools
 import math
 import os
+import random
 import re
 import select
 import socket
@@ -14,12 +15,13 @@ import ssl
 from typing import Any, Callable, NamedTuple
 
 from . import _system
+from ._core.addresses import Address, AddressBook, Origin
 from ._core.errors import LeaseholdError, http_port_error, silence_error, tls_advice, wrong_port_error
 from ._core.http import Endpoint, ResponseParser
 from ._core.messages import Attempt, Lookup, Response
 from ._core.requests import LANE_WIDTH
 
-#: The most idle connections to one address. Enough for both lanes of a client.
+#: The most idle connections of one pool. Enough for both lanes of a client.
 _MAX_IDLE_CONNECTIONS = 2 * LANE_WIDTH
 #: OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH.
 _NAME_MISMATCH_CODES = (62, 64)
@@ -27,6 +29,8 @@ _NAME_MISMATCH_CODES = (62, 64)
 _VALIDITY_CODES = (9, 10)
 #: After how many seconds an idle connection is closed, before a node, a proxy or a firewall drops it.
 _IDLE_TIMEOUT = 30.0
+#: For how many seconds one address family can connect alone, before the other is tried beside it (RFC 8305).
+_FALLBACK_DELAY = 0.25
 #: The most reads from one connection before the others and the timers have their turn.
 _READS_PER_TURN = 16
 
@@ -60,25 +64,34 @@ class _Exchange:
         self,
         attempt: Attempt,
         endpoint: Endpoint,
+        pool: int,
         identity_files: IdentityFiles,
         on_end: Callable[[Attempt, Response | LeaseholdError], None],
     ) -> None:
         self.attempt, self.endpoint, self.identity_files, self.on_end = attempt, endpoint, identity_files, on_end
+        self.pool = pool
+        security = (endpoint.is_encrypted, identity_files.tls_folder)
         #: Exchanges with the same key can use the same connections.
-        self.key = (endpoint.host, endpoint.port, endpoint.is_encrypted, identity_files.tls_folder, attempt.address)
+        self.key = (endpoint.host, endpoint.port, security, pool, attempt.address)
         self.output = b""
         self.parser = ResponseParser(accepts_stream=attempt.receiver is not None)
-        self.addresses: list[Any] = []
+        #: The addresses that are not dialed yet, and when the next one is due.
+        self.addresses: list[Address] = []
+        self.next_dial_at = math.inf
+        #: The connections that race each other. The first that connects becomes `connection`.
+        self.dials: list[_Connection] = []
+        self.is_refused = False
         self.context: ssl.SSLContext | None = None
         self.connection: _Connection | None = None
 
 
 class _Connection:
-    def __init__(self, stream: socket.socket, exchange: _Exchange) -> None:
+    def __init__(self, stream: socket.socket, address: Address, exchange: _Exchange) -> None:
         self.stream, self.key = stream, exchange.key
+        self.address = address
         self.exchange: _Exchange | None = exchange
         self.expires_at = math.inf
-        self.is_connected = self.is_established = False
+        self.is_established = False
         self.wants_write = True
 
 
@@ -93,26 +106,27 @@ class Transport:
         #: The exchanges that wait for each lookup. A lookup that hangs therefore costs one thread.
         self._lookups: dict[Any, dict[_Exchange, Callable[[_Exchange, Any], None]]] = {}
         self._finished_lookups: collections.deque[tuple[Any, Any]] = collections.deque()
-        #: Counts the failures of each host, so that the next connection begins with another of its addresses.
-        self._failures: collections.Counter[Any] = collections.Counter()
+        self._address_books: dict[Any, AddressBook] = collections.defaultdict(lambda: AddressBook(random.Random()))
         #: The last addresses of each host. With them, a lease outlives a failure of the name server.
-        self._known_addresses: dict[Any, list[Any]] = {}
+        self._known_addresses: dict[Any, list[Address]] = {}
         self._default_context: ssl.SSLContext | None = None
 
     @property
     def next_timer(self) -> float:
-        """When `handle_events` must close an idle connection."""
-        return min((connection.expires_at for idle in self._idle.values() for connection in idle), default=math.inf)
+        """When `handle_events` must close an idle connection, or dial another address."""
+        expirations = [connection.expires_at for idle in self._idle.values() for connection in idle]
+        return min([math.inf, *expirations, *(exchange.next_dial_at for exchange in self._exchanges.values())])
 
     def send(
         self,
         attempt: Attempt,
         endpoint: Endpoint,
+        pool: int,
         identity_files: IdentityFiles,
         on_end: Callable[[Attempt, Response | LeaseholdError], None],
     ) -> None:
         """Begins an attempt. Calls `on_end` once unless it is aborted, and before that with each part of a stream."""
-        exchange = self._exchanges[attempt] = _Exchange(attempt, endpoint, identity_files, on_end)
+        exchange = self._exchanges[attempt] = _Exchange(attempt, endpoint, pool, identity_files, on_end)
         path = identity_files.credential_file
         if isinstance(attempt, Lookup):
             self._find_addresses(exchange, None)
@@ -133,8 +147,8 @@ class Transport:
             return
         for waiting in self._lookups.values():
             waiting.pop(exchange, None)
+        self._stop_dialing(exchange)
         if exchange.connection:
-            self._failures[exchange.key] += 1
             self._close(exchange.connection)
 
     def close(self) -> None:
@@ -171,6 +185,8 @@ class Transport:
                     self._close(connection)
             elif is_ready:
                 self._advance(connection, connection.exchange)
+        for exchange in [exchange for exchange in self._exchanges.values() if now >= exchange.next_dial_at]:
+            self._dial(exchange)
         while self._finished_lookups:
             key, value = self._finished_lookups.popleft()
             for exchange, then in self._lookups.pop(key).items():
@@ -210,8 +226,10 @@ class Transport:
     def _find_connection(self, exchange: _Exchange, credential: str | None) -> None:
         exchange.output = exchange.output or exchange.endpoint.encode(exchange.attempt, credential)
         endpoint, idle = exchange.endpoint, self._idle.get(exchange.key)
-        while idle and exchange.attempt.needs_new_connection:
-            self._close(idle[0])
+        if exchange.attempt.needs_new_connection:
+            self._move_on(exchange)
+            while idle:
+                self._close(idle[0])
         if idle:
             exchange.connection = connection = idle.pop()
             connection.exchange = exchange
@@ -234,44 +252,77 @@ class Transport:
             self._handle_addresses(exchange, [exchange.attempt.address])
         elif endpoint.is_numeric:
             family = socket.AF_INET6 if ":" in endpoint.host else socket.AF_INET
-            self._handle_addresses(exchange, [(family, (endpoint.host, endpoint.port))])
+            self._handle_addresses(exchange, [Address(family, (endpoint.host, endpoint.port))])
         elif key in self._lookups and key in self._known_addresses:
             # The lookup for an earlier attempt may hang.
             self._handle_addresses(exchange, self._known_addresses[key])
         else:
             self._look_up(key, functools.partial(self._resolve, endpoint, key), exchange, self._handle_addresses)
 
-    def _resolve(self, endpoint: Endpoint, key: Any) -> list[Any]:
+    def _resolve(self, endpoint: Endpoint, key: Any) -> list[Address]:
         try:
             found = socket.getaddrinfo(endpoint.host, endpoint.port, type=socket.SOCK_STREAM)
-            self._known_addresses[key] = [(family, address) for family, _, _, _, address in found]
+            self._known_addresses[key] = [Address(family, target) for family, _, _, _, target in found]
         except OSError:
             if key not in self._known_addresses:
                 message = f"the name of {endpoint} does not resolve"
                 raise LeaseholdError("unreachable", message, {"cause": "unresolved"}) from None
         return self._known_addresses[key]
 
-    def _handle_addresses(self, exchange: _Exchange, addresses: list[Any]) -> None:
+    def _handle_addresses(self, exchange: _Exchange, addresses: list[Address]) -> None:
         if isinstance(exchange.attempt, Lookup):
             exchange.attempt.addresses = list(dict.fromkeys(addresses))
             return self._end(exchange, Response(200, {}, b""))
-        first = self._failures[exchange.key] % len(addresses)
-        exchange.addresses = addresses[first:] + addresses[:first]
-        self._connect(exchange)
+        if exchange.attempt.address:
+            exchange.addresses = addresses
+        else:
+            book = self._address_book(exchange.endpoint)
+            book.update(addresses)
+            exchange.addresses = book.choose(exchange.pool)
+        self._dial(exchange)
 
-    def _connect(self, exchange: _Exchange) -> None:
-        family, address = exchange.addresses.pop(0)
+    def _address_book(self, endpoint: Endpoint) -> AddressBook:
+        return self._address_books[endpoint.host, endpoint.port]
+
+    def _move_on(self, exchange: _Exchange) -> None:
+        is_survey = isinstance(exchange.attempt, Lookup) or exchange.attempt.address
+        if not is_survey:
+            self._address_book(exchange.endpoint).move_on(exchange.pool)
+
+    def _dial(self, exchange: _Exchange) -> None:
+        address = exchange.addresses.pop(0)
+        exchange.next_dial_at = _system.now() + _FALLBACK_DELAY if exchange.addresses else math.inf
+        connection = None
         try:
-            stream = socket.socket(family, socket.SOCK_STREAM)
-            exchange.connection = _Connection(stream, exchange)
-            self._connections[exchange.connection] = None
+            stream = socket.socket(address.family, socket.SOCK_STREAM)
+            connection = _Connection(stream, address, exchange)
+            self._connections[connection] = None
+            exchange.dials.append(connection)
             stream.setblocking(False)
             stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            code = stream.connect_ex(address)
+            code = stream.connect_ex(address.target)
             if code not in (0, errno.EINPROGRESS, errno.EWOULDBLOCK):
                 raise OSError(code, "connect")
         except OSError as failure:
-            self._handle_failure(exchange, failure)
+            self._handle_failure(exchange, connection, failure)
+
+    def _finish_dial(self, connection: _Connection, exchange: _Exchange) -> None:
+        code = connection.stream.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+        if code:
+            raise OSError(code, "connect")
+        exchange.dials.remove(connection)
+        exchange.connection = connection
+        self._stop_dialing(exchange)
+        if exchange.context:
+            connection.stream = exchange.context.wrap_socket(
+                connection.stream, server_hostname=exchange.endpoint.host, do_handshake_on_connect=False
+            )
+
+    def _stop_dialing(self, exchange: _Exchange) -> None:
+        exchange.addresses = []
+        exchange.next_dial_at = math.inf
+        while exchange.dials:
+            self._close(exchange.dials.pop())
 
     # Sending and receiving
 
@@ -302,19 +353,11 @@ class Transport:
         except BlockingIOError:
             pass
         except OSError as failure:
-            self._handle_failure(exchange, failure)
+            self._handle_failure(exchange, connection, failure)
 
-    @staticmethod
-    def _establish(connection: _Connection, exchange: _Exchange) -> None:
-        if not connection.is_connected:
-            code = connection.stream.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-            if code:
-                raise OSError(code, "connect")
-            connection.is_connected = True
-            if exchange.context:
-                connection.stream = exchange.context.wrap_socket(
-                    connection.stream, server_hostname=exchange.endpoint.host, do_handshake_on_connect=False
-                )
+    def _establish(self, connection: _Connection, exchange: _Exchange) -> None:
+        if connection in exchange.dials:
+            self._finish_dial(connection, exchange)
         if exchange.context:
             connection.stream.do_handshake()  # type: ignore[attr-defined]
         connection.is_established = True
@@ -328,14 +371,19 @@ class Transport:
         exchange.output = exchange.output[connection.stream.send(exchange.output, flags) :]
         connection.wants_write = bool(exchange.output)
 
-    def _handle_failure(self, exchange: _Exchange, failure: OSError) -> None:
-        connection = exchange.connection
-        if exchange.addresses and not (connection and connection.is_connected):
-            if connection:
-                self._close(connection)
-            exchange.connection = None
-            return self._connect(exchange)
-        is_handshake = connection is not None and connection.is_connected and not connection.is_established
+    def _handle_failure(self, exchange: _Exchange, connection: _Connection | None, failure: OSError) -> None:
+        if connection in exchange.dials:
+            exchange.dials.remove(connection)
+            self._close(connection)
+        exchange.is_refused |= isinstance(failure, ConnectionRefusedError)
+        if exchange.addresses:
+            return self._dial(exchange)
+        if exchange.dials:
+            return
+        if exchange.is_refused and exchange.connection is None:
+            # A refusal says more than the error of a family that this machine cannot use.
+            failure = ConnectionRefusedError()
+        is_handshake = exchange.connection is not None and not exchange.connection.is_established
         endpoint, attempt = exchange.endpoint, exchange.attempt
         error = _describe(failure, endpoint, is_handshake)
         may_be_mistake = not endpoint.is_default and not attempt.address and "Leasehold-Cluster" not in attempt.fields
@@ -350,19 +398,23 @@ class Transport:
             is_http_port = isinstance(outcome, Response) and outcome.fields.get("leasehold-api") == "1"
             refused.on_end(attempt, http_port_error(str(endpoint)) if is_http_port else error)
 
+        self._move_on(refused)
         self.abort(refused.attempt)
-        probe = self._exchanges[refused.attempt] = _Exchange(refused.attempt, endpoint, refused.identity_files, on_end)
+        probe = _Exchange(refused.attempt, endpoint, refused.pool, refused.identity_files, on_end)
+        self._exchanges[refused.attempt] = probe
         probe.output = endpoint.encode(Attempt(0, "GET", "", {}, None, 0), None)
         probe.parser = ResponseParser(accepts_stream=False)
         self._find_connection(probe, None)
 
     def _end(self, exchange: _Exchange, outcome: Response | LeaseholdError) -> None:
         del self._exchanges[exchange.attempt]
+        is_suitable = isinstance(outcome, Response) and _suits_client(exchange.attempt, outcome)
+        if not is_suitable:
+            self._move_on(exchange)
         connection = exchange.connection
         if connection:
+            exchange.attempt.origin = Origin(connection.address, self._address_book(exchange.endpoint).addresses)
             idle = self._idle.setdefault(connection.key, [])
-            is_suitable = isinstance(outcome, Response) and _suits_client(exchange.attempt, outcome)
-            self._failures[exchange.key] += not is_suitable or _lacks_leader(exchange.attempt, outcome)
             is_reusable = is_suitable and exchange.parser.is_reusable and not exchange.attempt.address
             if is_reusable and len(idle) < _MAX_IDLE_CONNECTIONS:
                 connection.exchange, connection.wants_write = None, False
@@ -393,13 +445,6 @@ def _suits_client(attempt: Attempt, response: Response) -> bool:
     own, reported = attempt.fields.get("Leasehold-Cluster"), response.fields.get("leasehold-cluster")
     is_other_cluster = bool(own and reported and own != reported)
     return "leasehold-api" in response.fields and response.status != 401 and not is_other_cluster
-
-
-def _lacks_leader(attempt: Attempt, outcome: Response | LeaseholdError) -> bool:
-    """Whether another address of the same name may answer better."""
-    if not isinstance(outcome, Response) or outcome.status >= 500:
-        return True
-    return attempt.path == "cluster" and re.search(rb'"has_leader": *false', outcome.body) is not None
 
 
 def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> LeaseholdError:

@@ -10,6 +10,7 @@ import unittest
 import urllib.parse
 
 from leasehold._core import calls
+from leasehold._core.addresses import LONE_ENDPOINT_POOLS, Address
 from leasehold._core.claim import Caller, Claim, Options, WorkOptions
 from leasehold._core.core import Core
 from leasehold._core.errors import LeaseholdError
@@ -235,7 +236,9 @@ class World:
     def __init__(self, endpoints=3):
         self.now = 1000.0
         self.cluster = Cluster()
-        self.nodes = [self.healthy] * endpoints
+        self.names = [f"http://node{index}" for index in range(endpoints)]
+        #: For a lone endpoint, the node that each of its pools reaches.
+        self.nodes = [self.healthy] * (endpoints if endpoints > 1 else LONE_ENDPOINT_POOLS)
         self.latency = 0.005
         self.attempts = []
         #: These are not in `attempts`.
@@ -250,8 +253,7 @@ class World:
         self.core = self.add_core()
 
     def add_core(self, instance_id=None):
-        names = [f"http://node{index}" for index in range(len(self.nodes))]
-        self.cores.append(Core(names, Instances(Instance(instance_id or len(self.cores) + 1)), self._by_owner))
+        self.cores.append(Core(self.names, Instances(Instance(instance_id or len(self.cores) + 1)), self._by_owner))
         return self.cores[-1]
 
     def later(self, delay, action):
@@ -275,7 +277,7 @@ class World:
 
     def _perform(self, core, effect):
         if isinstance(effect, Lookup):
-            effect.addresses = [(0, ("10.0.0.1", effect.endpoint))]
+            effect.addresses = [Address(0, ("10.0.0.1", effect.endpoint))]
             self.later(0, lambda: core.handle_outcome(effect, Response(200, {}, b""), self.now))
         elif isinstance(effect, Attempt) and not effect.is_aborted:
 

@@ -481,7 +481,23 @@ class ErrorTests(ClientTest):
     def test_next_address_of_a_name_is_tried_and_known_addresses_outlast_the_name_server(self):
         port = int(self.endpoint.rpartition(":")[2])
         found = [(socket.AF_INET, 0, 0, "", ("127.0.0.1", number)) for number in (1, port)]
-        self.patch(socket, "getaddrinfo", mock.Mock(side_effect=[found, socket.gaierror()]))
+        self.patch(socket, "getaddrinfo", mock.Mock(side_effect=[found, *[socket.gaierror()] * 9]))
         self.patch(leasehold._transport, "_MAX_IDLE_CONNECTIONS", 0)
         client = Client(f"http://node.test:{port}")
         self.assertEqual((client.get("a").name, client.get("b").name), ("a", "b"))
+
+    def test_other_address_family_is_dialed_beside_a_silent_one(self):
+        class Socket(socket.socket):
+            """Leads IPv6 to a listener whose backlog is full, so that nothing answers."""
+
+            def __init__(self, family=socket.AF_INET, *arguments, **options):
+                super().__init__(socket.AF_INET if family == socket.AF_INET6 else family, *arguments, **options)
+
+        with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
+            port = int(self.endpoint.rpartition(":")[2])
+            found = [(socket.AF_INET6, 0, 0, "", full.getsockname()), (socket.AF_INET, 0, 0, "", ("127.0.0.1", port))]
+            self.patch(socket, "getaddrinfo", mock.Mock(return_value=found))
+            self.patch(socket, "socket", Socket)
+            self.patch(leasehold._transport, "_FALLBACK_DELAY", 0)
+            self.assertEqual(Client(f"http://node.test:{port}").get("a").name, "a")
+            self.assertEqual(socket.getaddrinfo.call_count, 1, "the first attempt has not connected")

@@ -181,7 +181,7 @@ class RetryTests(WorldTest):
         self.world.set_all(self.world.silent)
         self.world.later(0.5, lambda: self.world.set_all(self.world.healthy))
         self.assertLess(self.call("GET", "cluster").time, 1001.1)
-        self.assertEqual([attempt.needs_new_connection for attempt in self.world.attempts], [False, True])
+        self.assertEqual([attempt.endpoint for attempt in self.world.attempts], [0, 1])
 
     def test_only_a_return_to_a_silent_endpoint_needs_a_new_connection(self):
         self.world.nodes = [self.world.silent, self.world.failing(503, "unreachable"), self.world.silent]
@@ -190,12 +190,10 @@ class RetryTests(WorldTest):
             attempts = [one for one in self.world.attempts if one.endpoint == endpoint]
             self.assertEqual([one.needs_new_connection for one in attempts[:2]], expected)
 
-    def test_node_without_a_leader_keeps_its_connection_unless_it_may_be_a_load_balancer(self):
-        for endpoints in (1, 3):
-            self.world = World(endpoints)
-            self.world.set_all(self.world.failing(503, "unreachable"))
-            self.call("GET", "cluster")
-            self.assertEqual({one.needs_new_connection for one in self.world.attempts[1:]}, {endpoints == 1})
+    def test_node_without_a_leader_keeps_its_connection(self):
+        self.world.set_all(self.world.failing(503, "unreachable"))
+        self.call("GET", "cluster")
+        self.assertEqual({one.needs_new_connection for one in self.world.attempts}, {False})
 
     def gaps(self, path):
         times = [attempt.started_at for attempt in self.sent(path)]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import Collection
+from typing import Collection, NamedTuple
 
 from .errors import FailedAttempt, LeaseholdError
 from .messages import Effect, Notice
@@ -64,15 +64,22 @@ def is_transient(error: LeaseholdError) -> bool:
     return error.error_class in ("unavailable", "unknown") and error.code != "wrong_cluster"
 
 
-def explain_loss(errors: dict[str, LeaseholdError]) -> FailedAttempt | None:
+class Failure(NamedTuple):
+    """The error of an attempt, and the URL of its endpoint."""
+
+    node: str
+    error: LeaseholdError
+
+
+def explain_loss(failures: Collection[Failure]) -> FailedAttempt | None:
     """Returns why renewals have failed, given the newest failure of each endpoint."""
-    if not errors:
+    if not failures:
         return None
-    node = max(errors, key=lambda node: rank(errors[node]))
-    cause = "unreachable" if errors[node].code == "unreachable" else "unconfirmed"
-    if cause_of(errors[node]) in ("no_leader", "not_ready", "no_quorum"):
+    node, error = max(failures, key=lambda failure: rank(failure.error))
+    cause = "unreachable" if error.code == "unreachable" else "unconfirmed"
+    if cause_of(error) in ("no_leader", "not_ready", "no_quorum"):
         cause = "no_leader"
-    return FailedAttempt(cause, node, errors[node].message)
+    return FailedAttempt(cause, node, error.message)
 
 
 class FailureLog:

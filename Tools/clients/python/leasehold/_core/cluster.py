@@ -5,7 +5,8 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-from .messages import Response
+from .addresses import Address, Origin
+from .messages import Attempt, Response
 
 #: For how many seconds the endpoints must report another cluster before the client moves there.
 CHANGE_DELAY = 10.0
@@ -22,13 +23,15 @@ class ClusterReport(NamedTuple):
     has_leader: bool
     #: The cluster from whose backup this one was restored.
     predecessor: str | None = None
+    origin: Origin | None = None
 
 
-def parse_report(endpoint: int, response: Response) -> ClusterReport:
+def parse_report(attempt: Attempt, response: Response) -> ClusterReport:
     """Reads the answer to `GET cluster`."""
     body = response.json()
     has_leader = body.get("has_leader") is not False
-    return ClusterReport(endpoint, str(body["cluster"]), int(body["log_time"]), has_leader, body.get("predecessor"))
+    cluster, log_time = str(body["cluster"]), int(body["log_time"])
+    return ClusterReport(attempt.endpoint, cluster, log_time, has_leader, body.get("predecessor"), attempt.origin)
 
 
 class ClusterView:
@@ -36,7 +39,8 @@ class ClusterView:
 
     A client stays with the first cluster that shows a leader. Another one counts as the replacement when it has been
     the only one with a leader for `CHANGE_DELAY`, and all endpoints were tried. Unless it was restored from the
-    client's cluster, a majority of the endpoints must report it. So one wrong address never attracts the client.
+    client's cluster, a majority of the endpoints must report it, each with most of its addresses. So one wrong address
+    never attracts the client.
     """
 
     def __init__(self, endpoint_count: int) -> None:
@@ -54,6 +58,8 @@ class ClusterView:
         self._is_other_restored = False
         #: For each endpoint that was tried since then: when it last reported the other cluster.
         self._reports: dict[int, float] = {}
+        #: The addresses that have recently reported the other cluster, and when.
+        self._reporters: dict[Address, float] = {}
 
     def has_fresh_log_time(self, now: float) -> bool:
         """Whether a new request can use `log_time`."""
@@ -72,9 +78,18 @@ class ClusterView:
             return True
         if report.cluster != self._other or now - self._other_seen_at >= CHANGE_DELAY:
             self._other, self._other_since, self._reports, self._is_other_restored = report.cluster, now, {}, False
-        self._other_seen_at = self._reports[report.endpoint] = now
+            self._reporters = {}
+        self._other_seen_at = now
         self._is_other_restored |= report.predecessor == self.id
+        self._record_vote(report.endpoint, report.origin, now)
         return False
+
+    def _record_vote(self, endpoint: int, origin: Origin | None, now: float) -> None:
+        self._reporters = {address: at for address, at in self._reporters.items() if now - at < CHANGE_DELAY}
+        if origin:
+            self._reporters[origin.address] = now
+        if self._is_other_restored or origin is None or origin.has_majority(self._reporters):
+            self._reports[endpoint] = now
 
     def record_grant(self, token: int, floor: int) -> None:
         """Sets `rollback` unless the token is above `floor`, which is `highest_token` from before its acquire.

@@ -8,6 +8,7 @@ import urllib.parse
 from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Union
 
+from .addresses import Address, Origin
 from .errors import LeaseholdError, LeaseLostError
 
 #: What the parser of a response raises if a key is missing or has the wrong type.
@@ -19,7 +20,7 @@ _ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(","
 class Attempt:
     """Effect: send one HTTP request, and report its response or its failure to the core."""
 
-    #: The index of the endpoint.
+    #: The index in `RequestTable.endpoints`.
     endpoint: int
     method: str
     #: The part after `/leasehold/v1/`, percent-encoded.
@@ -28,7 +29,8 @@ class Attempt:
     body: bytes | None
     #: A time before the first byte is sent. The validity of a lease counts from here.
     started_at: float
-    #: Whether the driver closes the idle connections first. What has cut one connection may have cut those too.
+    #: Whether the driver first closes the idle connections of the pool, and moves on to another address.
+    #: What has cut one connection may have cut those too.
     needs_new_connection: bool = False
     #: The driver sets this before it sends the first byte.
     is_sent: bool = False
@@ -39,15 +41,17 @@ class Attempt:
     #: The core sets this while the consumer of a stream is behind. The driver then reads nothing.
     is_paused: bool = False
     #: One of `Lookup.addresses`. The driver opens a connection to it, and closes that afterwards.
-    address: Any = None
+    address: Address | None = None
+    #: The driver sets this before it reports a response.
+    origin: Origin | None = None
 
 
 @dataclass(eq=False)
 class Lookup(Attempt):
     """Effect: resolve the name of an endpoint, and send nothing. The driver reports an empty response or a failure."""
 
-    #: The driver sets this. Each is an address family and a socket address.
-    addresses: list[Any] = field(default_factory=list)
+    #: The driver sets this.
+    addresses: list[Address] = field(default_factory=list)
 
 
 class Abort(NamedTuple):

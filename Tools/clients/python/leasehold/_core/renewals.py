@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from typing import Callable, Optional
 
+from .causes import Failure
 from .claim import Claim, Status, parse_status
 from .errors import LeaseholdError
 from .messages import Response, encode_json
@@ -57,10 +58,10 @@ def _send(requests: RequestTable, batch: dict[Claim, bytes], on_result: Handler,
         current = [(claim, status) for (claim, claim_id), status in zip(sent, statuses) if claim.id == claim_id]
         on_result(current, result, now)
 
-    def handle_failure(node: str, error: LeaseholdError, now: float) -> None:
+    def handle_failure(endpoint: int, error: LeaseholdError, now: float) -> None:
         for claim in batch:
             if claim.tenure:
-                claim.tenure.record_failure({node: error}, now)
+                claim.tenure.record_failure({endpoint: Failure(requests.endpoints[endpoint], error)}, now)
 
     valid_until = max(claim.tenure.valid_until if claim.tenure else math.inf for claim in batch)
     patience = max(MIN_SILENCE, min((valid_until - now) / 3, *(claim.patience for claim in batch)))

@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Sequence
 
+from .addresses import LONE_ENDPOINT_POOLS
 from .causes import FailureLog, cause_of, explain, is_transient
 from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
 from .early_attempts import EARLY_ANSWER_DELAY, EarlyAttempts
@@ -62,13 +63,14 @@ def _foreign_error(endpoint: str, response: Response) -> LeaseholdError | None:
     return LeaseholdError("unreachable", message, {"cause": "proxy"})
 
 
-def _read_report(endpoint: int, response: Response, error: LeaseholdError | None) -> ClusterReport | None:
+def _read_report(attempt: Attempt, response: Response, error: LeaseholdError | None) -> ClusterReport | None:
     cluster, log_time = response.fields.get("leasehold-cluster"), response.fields.get("leasehold-log-time")
     if not cluster:
         return None
     code, details = (error.code, error.details) if error else (None, {})
     has_leader = code not in ("unreachable", "outcome_unknown", *_OUTAGES) and details.get("has_leader") is not False
-    return ClusterReport(endpoint, cluster, int(log_time) if log_time else None, has_leader, details.get("predecessor"))
+    time = int(log_time) if log_time else None
+    return ClusterReport(attempt.endpoint, cluster, time, has_leader, details.get("predecessor"), attempt.origin)
 
 
 class Result(NamedTuple):
@@ -116,8 +118,8 @@ class Request:
     retry_path: str | None = None
     #: Requests of one lane take turns. Renewals and held requests have none, so that nothing delays them.
     lane: str | None = "calls"
-    #: Gets the endpoint and the error of each attempt that fails or stays silent.
-    on_failure: Callable[[str, LeaseholdError, float], None] | None = None
+    #: Gets the index of the endpoint and the error of each attempt that fails or stays silent.
+    on_failure: Callable[[int, LeaseholdError, float], None] | None = None
     #: The instance of the request ID. The default is the current one at the first attempt.
     instance: Instance | None = None
 
@@ -127,6 +129,7 @@ class Request:
     #: Whether an attempt that has ended may have taken effect, or may still do so.
     has_unresolved_attempt: bool = False
     is_renumbered: bool = False
+    first_attempt_at: float = math.inf
     next_attempt_at: float = -math.inf
     #: While the next attempt would be an early one: when the usual silence ends.
     early_until: float = -math.inf
@@ -191,12 +194,14 @@ class RequestTable:
     """
 
     def __init__(self, endpoints: Sequence[str], instances: Instances, effects: list[Effect], are_urls: bool) -> None:
-        self.cluster = ClusterView(len(endpoints))
+        self._has_lone_endpoint = len(endpoints) == 1
+        #: A lone endpoint is listed once for each of its connection pools.
+        self.endpoints = list(endpoints) * (LONE_ENDPOINT_POOLS if self._has_lone_endpoint else 1)
+        self.cluster = ClusterView(len(self.endpoints))
         self.survey = Survey(endpoints, self.cluster, effects, self._handle_survey_end)
         self.random = random.Random(instances.current.id + instances.current.last_sequence)
         #: The index of the endpoint that gets the next first attempt.
         self.preferred_endpoint = 0
-        self.endpoints = endpoints
         self._instances = instances
         self._effects = effects
         self._requests: dict[Request, None] = {}
@@ -211,7 +216,7 @@ class RequestTable:
         self._waiting_for_survey: list[tuple[Request, float]] = []
         self._are_urls = are_urls
         self._has_node_answered = False
-        self._endpoint_logs = [FailureLog() for _ in endpoints]
+        self._endpoint_logs = {endpoint: FailureLog() for endpoint in endpoints}
         self._next_warning_at = -math.inf
 
     @property
@@ -357,6 +362,7 @@ class RequestTable:
         request.suspect_endpoints.discard(endpoint)
         request.attempts.append(attempt)
         request.newest_attempt = attempt
+        request.first_attempt_at = min(request.first_attempt_at, now)
         silence, request.early_until = self._next_silence(request), -math.inf
         if is_first and self._allows_early_attempt(request):
             silence, request.early_until = self._early.first_silence(silence), now + silence
@@ -368,13 +374,11 @@ class RequestTable:
     def _is_next_endpoint_awaited(self, request: Request, now: float) -> bool:
         """Whether that node may still answer an attempt. Another one would only queue behind it."""
         endpoint = self._next_endpoint(request)
-        is_awaited = any(each.endpoint == endpoint and now < request.open_until(each) for each in request.attempts)
-        # A single endpoint may be a load balancer, which leads to several nodes.
-        return is_awaited and len(self.endpoints) > 1
+        return any(each.endpoint == endpoint and now < request.open_until(each) for each in request.attempts)
 
     def _replaced_attempt(self, request: Request) -> Attempt | None:
         """Returns the attempt that has to end before the next one starts."""
-        if request.patience and len(self.endpoints) > 1:
+        if request.patience:
             for attempt in request.attempts:
                 if attempt.endpoint == self._next_endpoint(request):
                     return attempt
@@ -389,7 +393,7 @@ class RequestTable:
         self._schedule(request, now + self._next_pause(request))
 
     def _allows_early_attempt(self, request: Request) -> bool:
-        return request.allows_early_attempt and len(self.endpoints) > 1 and not self._needs_survey(request)
+        return request.allows_early_attempt and not self._has_lone_endpoint and not self._needs_survey(request)
 
     def _record_answer(self, request: Request, attempt: Attempt, now: float) -> None:
         self._let_sent_attempts_finish(request, now)
@@ -500,10 +504,10 @@ class RequestTable:
                 error = LeaseholdError("no_quorum" if outage else "unreachable", str(outage or "no leader"))
                 response = response._replace(status=503)
             elif request.is_probing:
-                value = parse_report(attempt.endpoint, response)
+                value = parse_report(attempt, response)
             else:
                 value = request.parse(response)
-            report = value if request.is_probing and value else _read_report(attempt.endpoint, response, error)
+            report = value if request.is_probing and value else _read_report(attempt, response, error)
         except PARSE_ERRORS:
             message = f"the response of {endpoint} (status {response.status}) is damaged, or of an unknown version"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message, {"cause": "proxy"}), now)
@@ -558,8 +562,10 @@ class RequestTable:
             self.preferred_endpoint = attempt.endpoint
             self._complete(request, Result(None, error, attempt.started_at), now)
         elif not _is_from_every_node(error, status):
-            if status >= 500 and len(self.endpoints) == 1:
-                # Behind a load balancer, only a new connection can reach another node.
+            # A load balancer may have led all pools to one node. One new connection in each round finds another.
+            is_last_pool = self._has_lone_endpoint and attempt.endpoint == LONE_ENDPOINT_POOLS - 1
+            outlasts_election = now - request.first_attempt_at >= 2 * request.silence
+            if status >= 500 and is_last_pool and outlasts_election:
                 request.suspect_endpoints.add(attempt.endpoint)
             self._retry(request, attempt, error, now)
         else:
@@ -579,7 +585,7 @@ class RequestTable:
         request.errors[endpoint] = error
         self.avoid(endpoint)
         if request.on_failure:
-            request.on_failure(self.endpoints[endpoint], error, now)
+            request.on_failure(endpoint, error, now)
 
     def _is_hopeless(self, request: Request) -> bool:
         """Whether the endpoints or the settings are wrong, so that no retry can help."""
@@ -595,8 +601,8 @@ class RequestTable:
             if self._is_hopeless(request):
                 return self._give_up(request, self.error_of(request) or error, now)
             if not is_transient(error):
-                context = f"{self.endpoints[attempt.endpoint]} cannot be used"
-                self._endpoint_logs[attempt.endpoint].warn(self._effects, context, error, now)
+                endpoint = self.endpoints[attempt.endpoint]
+                self._endpoint_logs[endpoint].warn(self._effects, f"{endpoint} cannot be used", error, now)
         pause = self._next_pause(request)
         if attempt.endpoint == request.last_endpoint:
             self._schedule(request, min(request.next_attempt_at, now + pause))

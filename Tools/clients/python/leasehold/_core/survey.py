@@ -69,7 +69,7 @@ class Survey:
         name = self.attempts.pop(attempt)
         if isinstance(attempt, Lookup):
             self._ask_addresses(attempt, name, now)
-        elif isinstance(outcome, Response) and (report := _read_answer(attempt.endpoint, outcome)):
+        elif isinstance(outcome, Response) and (report := _read_answer(attempt, outcome)):
             self._answers.append((name, report))
         if not self.attempts or self._is_named_by_majority(self._first.cluster):
             self.ends_at = now
@@ -80,7 +80,7 @@ class Survey:
         if len(self._endpoints) > 1 or len(addresses) > 1:
             for address in addresses:
                 attempt = Attempt(lookup.endpoint, "GET", "cluster", {}, None, now, address=address)
-                self._send(attempt, f"{name} ({address[1][0]})" if len(addresses) > 1 else name)
+                self._send(attempt, f"{name} ({address.target[0]})" if len(addresses) > 1 else name)
 
     def _is_named_by_majority(self, cluster: str) -> bool:
         """An endpoint has one vote, which needs most of its addresses that have not failed."""
@@ -100,7 +100,7 @@ class Survey:
             attempt.is_aborted = True
             self._effects.append(Abort(attempt))
         self.attempts.clear()
-        self._answers.append((self._endpoints[first.endpoint], first))
+        self._answers.append((self._endpoints[first.endpoint % len(self._endpoints)], first))
         self._record_sightings(now)
         self.obstacle = self._find_obstacle(first, has_majority)
         # During the round, another request may have tied the client to another cluster.
@@ -145,12 +145,12 @@ class Survey:
         )
 
 
-def _read_answer(endpoint: int, response: Response) -> ClusterReport | None:
+def _read_answer(attempt: Attempt, response: Response) -> ClusterReport | None:
     """Returns None for an empty node. An error that names a cluster counts as an answer without a leader."""
     cluster = response.fields.get("leasehold-cluster")
     if not cluster or response.fields.get("leasehold-api") != "1":
         return None
     try:
-        return parse_report(endpoint, response)
+        return parse_report(attempt, response)
     except PARSE_ERRORS:
-        return ClusterReport(endpoint, cluster, None, has_leader=False)
+        return ClusterReport(attempt.endpoint, cluster, None, has_leader=False)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-from .causes import explain_loss
-from .errors import FailedAttempt, LeaseholdError, LeaseLostError
+from .causes import Failure, explain_loss
+from .errors import FailedAttempt, LeaseLostError
 
 
 class Ending(NamedTuple):
@@ -47,9 +47,9 @@ class Tenure:
         self._active_at = due_at
         self._longest_gap = 0.0
         #: The newest failure of each endpoint. Other threads read it, so it is replaced and never changed.
-        self._errors: dict[str, LeaseholdError] = {}
+        self._errors: dict[int, Failure] = {}
 
-    def record_failure(self, errors: dict[str, LeaseholdError], now: float) -> None:
+    def record_failure(self, errors: dict[int, Failure], now: float) -> None:
         """Records a failure to renew, with the errors of the endpoints that have failed. Only for the core."""
         self._longest_gap, self._active_at = max(self._longest_gap, now - self._active_at), now
         self._errors = {**self._errors, **errors}
@@ -58,7 +58,7 @@ class Tenure:
         # A running client makes an attempt in each fifth of the TTL.
         if max(now - self._active_at, self._longest_gap) >= self._ttl / 2:
             return Ending("process_paused", True)
-        return Ending("expired_locally", True, explain_loss(self._errors))
+        return Ending("expired_locally", True, explain_loss(self._errors.values()))
 
     def ending(self, now: float) -> Ending | None:
         """Returns why the tenure has ended, or None if the lease is held."""

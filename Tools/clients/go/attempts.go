@@ -35,6 +35,9 @@ type attempt struct {
 	cancel   context.CancelFunc
 	state    atomic.Int32
 
+	// address is the other end of the connection. It can be read with the response.
+	address address
+
 	// One of these is set when the attempt arrives on its channel.
 	response *response
 	failure  *Error
@@ -49,6 +52,7 @@ func (c *Client) startAttempt(ctx context.Context, index int, m message, delay t
 	// An attempt counts as sent as soon as it has a connection. The transport can still write after a cancellation, so
 	// an attempt that was reported as unsent closes the connection first.
 	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
+		a.address = address(info.Conn.RemoteAddr().String())
 		if !a.state.CompareAndSwap(attemptUnsent, attemptSent) && a.state.Load() == attemptWithdrawn {
 			info.Conn.Close()
 		}
@@ -80,18 +84,17 @@ func (a *attempt) end() (wasSent bool) {
 
 // isAwaited reports whether a node may still answer an attempt. Another one would only queue behind it.
 func (c *Client) isAwaited(endpoint int, r *request, inFlight []*attempt) bool {
-	// A single endpoint may be a load balancer, which leads to several nodes.
-	return len(c.endpoints) > 1 && slices.ContainsFunc(inFlight, func(a *attempt) bool {
+	return slices.ContainsFunc(inFlight, func(a *attempt) bool {
 		return a.endpoint == endpoint && r.timeToFinish(a, c.now()) > 0
 	})
 }
 
 // replacedAttempt returns the attempt that has to end before another one starts at an endpoint, or nil.
-func (r *request) replacedAttempt(inFlight []*attempt, endpoint, endpointCount int) *attempt {
+func (r *request) replacedAttempt(inFlight []*attempt, endpoint int) *attempt {
 	isRenewal := r.patience > 0
 	sameEndpoint := slices.IndexFunc(inFlight, func(a *attempt) bool { return a.endpoint == endpoint })
 	switch {
-	case isRenewal && sameEndpoint >= 0 && endpointCount > 1:
+	case isRenewal && sameEndpoint >= 0:
 		return inFlight[sameEndpoint]
 	case len(inFlight) < maxAttemptsInFlight:
 		return nil
@@ -109,6 +112,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		latest   *attempt
 		started  int
 		silent   int
+		began    = c.now()
 		first    = c.cluster.preferredEndpoint()
 		count    = len(c.endpoints)
 		failures = make(endpointFailures, count)
@@ -124,7 +128,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	if r.firstEndpoint != nil {
 		first = *r.firstEndpoint
 	}
-	if r.allowsEarlyAttempt && count > 1 {
+	if r.allowsEarlyAttempt && !c.hasLoneEndpoint() {
 		if silence := c.early.firstSilence(r.silence); silence < r.silence {
 			earlyTimer = time.After(silence)
 		}
@@ -147,12 +151,12 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	}
 	start := func(delay time.Duration) {
 		index := (first + started) % count
-		if replaced := r.replacedAttempt(inFlight, index, count); replaced != nil {
+		if replaced := r.replacedAttempt(inFlight, index); replaced != nil {
 			finish(replaced, false)
 		}
 		if isSuspect[index] {
 			isSuspect[index] = false
-			c.endpoints[index].closeIdleConnections()
+			c.endpoints[index].replaceConnections()
 		}
 		latest = c.startAttempt(ctx, index, c.nextMessage(r, started == 0), delay, ended)
 		inFlight = append(inFlight, latest)
@@ -257,17 +261,23 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			if c.hasLeftCluster(r) {
 				return replacedError()
 			}
-			if verdict == unusable {
-				c.endpoints[a.endpoint].closeIdleConnections() // The next connection reads the certificates again.
-			}
-			if count == 1 && a.response != nil && (a.response.StatusCode >= 500 || failure.isLeaderless()) {
-				isSuspect[0] = true // Behind a load balancer, only a new connection can reach another node.
+			e := c.endpoints[a.endpoint]
+			isLastPool := e.pool == loneEndpointPools-1
+			outlastsElection := c.now()-began >= 2*r.silence
+			switch {
+			case verdict == unusable:
+				e.replaceConnections() // The next connection reads the certificates again.
+			case a.response == nil:
+				e.book.moveOn(e.pool)
+			case isLastPool && outlastsElection && (a.response.StatusCode >= 500 || failure.isLeaderless()):
+				// A load balancer may have led all pools to one node. One new connection in each round finds another.
+				isSuspect[a.endpoint] = true
 			}
 			if failures.isHopeless() {
 				return failures.summary()
 			}
-			if verdict == unusable && !c.endpoints[a.endpoint].isReported.Swap(true) {
-				c.log.warn("cannot use an endpoint", "endpoint", c.endpoints[a.endpoint].url.String(), "error", failure)
+			if verdict == unusable && !e.isReported.Swap(true) {
+				c.log.warn("cannot use an endpoint", "endpoint", e.url.String(), "error", failure)
 			}
 			if a == latest {
 				scheduleNext()
@@ -306,6 +316,7 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 			return endpoint.damageError(), transient, false
 		}
 		r.report = clusterReport{endpoint: a.endpoint, id: id, logTime: logTime, hasLeader: true}
+		r.report.origin = origin{a.address, endpoint.book.all()}
 		if failure != nil {
 			isOutage := failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown || failure.isLeaderless()
 			r.report.hasLeader, r.report.predecessor = !isOutage && leaderError(resp) == nil, failure.predecessor

@@ -92,7 +92,6 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 	c := &Client{
 		config:         config,
 		now:            now,
-		cluster:        newClusterView(len(config.Endpoints)),
 		dial:           dial,
 		lookUp:         net.DefaultResolver.LookupHost,
 		requestSlots:   make(semaphore, maxRequests),
@@ -104,22 +103,36 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 	c.ids.Store(newRequestIDs())
 	c.open, c.cancelCalls = context.WithCancelCause(context.Background())
 	c.running, c.stop = context.WithCancel(context.Background())
-	for _, address := range config.Endpoints {
-		u, err := parseEndpoint(address, config.TLSFolder != "")
+	pools := 1
+	if c.hasLoneEndpoint() {
+		pools = loneEndpointPools
+	}
+	for _, text := range config.Endpoints {
+		u, err := parseEndpoint(text, config.TLSFolder != "")
 		if err != nil {
 			return nil, err
 		}
-		e := newEndpoint(c.running, u, config, keepingAddress(c.running, dial))
-		if entry, ok := config.asWritten[u.Host]; ok {
-			e.asWritten = newEndpoint(c.running, &url.URL{Scheme: u.Scheme, Host: entry}, config, dial)
+		dialer, isReported := &nameDialer{client: c}, new(atomic.Bool)
+		for pool := range pools {
+			e := newEndpoint(c.running, u, config, dialer.forPool(pool))
+			e.pool = pool
+			e.book = &dialer.book
+			e.isReported = isReported
+			if entry, ok := config.asWritten[u.Host]; ok {
+				e.asWritten = newEndpoint(c.running, &url.URL{Scheme: u.Scheme, Host: entry}, config, dial)
+			}
+			c.endpoints = append(c.endpoints, e)
 		}
-		c.endpoints = append(c.endpoints, e)
 	}
+	c.cluster = newClusterView(len(c.endpoints))
 	c.log = startLogQueue(c.running, config.Logger)
 	c.renewer = &renewer{client: c, wake: make(chan struct{}, 1)}
 	c.spawn(c.renewer.run)
 	return c, nil
 }
+
+// hasLoneEndpoint reports whether c.endpoints lists one endpoint once for each of its connection pools.
+func (c *Client) hasLoneEndpoint() bool { return len(c.config.Endpoints) == 1 }
 
 // Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace or else
 // 10 s, and then at most 1 s for the releases. The lease of work that hangs is not released. Later calls fail

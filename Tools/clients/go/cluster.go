@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -16,7 +17,8 @@ const (
 //
 // A client stays with the first cluster that shows a leader. Another one counts as the replacement when it has been the
 // only one with a leader for replacementDelay, and all endpoints were tried. Unless it was restored from the client's
-// cluster, most endpoints must report it. So one wrong address never attracts the client.
+// cluster, most endpoints must report it, each with most of its addresses. So one wrong address never attracts the
+// client.
 type clusterView struct {
 	mu           sync.Mutex
 	id           string
@@ -36,6 +38,8 @@ type otherCluster struct {
 	id          string
 	first, last instant
 	isRestored  bool // from the client's cluster
+	// reporters has the addresses that have recently reported it, and when.
+	reporters map[address]instant
 }
 
 type endpointResult struct {
@@ -52,6 +56,7 @@ type clusterReport struct {
 	hasLeader bool
 	// predecessor is the cluster from whose backup this one was restored, or "".
 	predecessor string
+	origin      origin
 }
 
 func newClusterView(endpointCount int) *clusterView {
@@ -85,12 +90,20 @@ func (v *clusterView) recordReport(report clusterReport, now instant) bool {
 	default:
 		if v.other.id != report.id || now-v.other.last >= replacementDelay {
 			clear(v.results)
-			v.other = otherCluster{id: report.id, first: now}
+			v.other = otherCluster{id: report.id, first: now, reporters: map[address]instant{}}
 		}
 		v.other.last, v.other.isRestored = now, v.other.isRestored || report.predecessor == v.id
-		v.results[report.endpoint] = endpointResult{isTried: true, otherUntil: now + replacementDelay}
+		v.recordVote(report, now)
 	}
 	return isOwn
+}
+
+func (v *clusterView) recordVote(report clusterReport, now instant) {
+	maps.DeleteFunc(v.other.reporters, func(_ address, at instant) bool { return now-at >= replacementDelay })
+	v.other.reporters[report.origin.address] = now
+	if v.other.isRestored || report.origin.hasMajority(v.other.reporters) {
+		v.results[report.endpoint] = endpointResult{isTried: true, otherUntil: now + replacementDelay}
+	}
 }
 
 // isInDoubt reports whether another cluster has shown a leader since the client's own last did.

@@ -27,11 +27,15 @@ func TestNodeWithoutALeaderKeepsItsConnection(t *testing.T) {
 	})
 }
 
-func TestOnlyEndpointGetsANewConnectionBecauseItMayBeALoadBalancer(t *testing.T) {
+func TestLastingErrorsOfALoneEndpointCostOneNewConnectionInEachRound(t *testing.T) {
 	simulateAt(t, []string{"a"}, func(t *testing.T, client *Client, f *fakeCluster) {
 		f.on("cluster", noLeader)
+		time.AfterFunc(2*time.Second, func() { expect(t, "connections in an election", f.dials.Load(), loneEndpointPools) })
 		expectError(t, client.call(t.Context(), clusterRequest()), ErrUnreachable)
-		expect(t, "connections", int(f.dials.Load()), len(f.received("cluster")))
+		further, rounds := int(f.dials.Load())-loneEndpointPools, len(f.received("cluster"))/loneEndpointPools
+		if further == 0 || further > rounds {
+			t.Errorf("%d further connections in %d rounds", further, rounds)
+		}
 	})
 }
 

@@ -100,7 +100,7 @@ func TestClientMovesOnlyToAClusterThatAloneHasALeaderForLong(t *testing.T) {
 			now = time.Duration(round) * 6 * time.Second
 			for endpoint, letter := range reports {
 				if id := strings.ToLower(string(letter)); id != "-" {
-					view.recordReport(clusterReport{endpoint, id, 1, id == string(letter), map[string]string{"r": "a"}[id]}, now)
+					view.recordReport(clusterReport{endpoint, id, 1, id == string(letter), map[string]string{"r": "a"}[id], origin{}}, now)
 				}
 				view.recordFailure(endpoint)
 			}

@@ -16,6 +16,7 @@ type FailedAttempt struct {
 	Error string
 
 	rank rank
+	pool int
 }
 
 var causeSummaries = map[string]string{
@@ -31,7 +32,7 @@ func (e *endpoint) failedAttempt(failure *Error) *FailedAttempt {
 	} else if failure.Code == ErrUnreachable {
 		cause = "unreachable"
 	}
-	return &FailedAttempt{cause, e.url.String(), failure.Message, failure.rank}
+	return &FailedAttempt{cause, e.url.String(), failure.Message, failure.rank, e.pool}
 }
 
 // A diagnosis collects what has happened since the last renewal of a lease.
@@ -47,7 +48,9 @@ type diagnosis struct {
 func (d *diagnosis) record(attempt *FailedAttempt, now instant) {
 	d.longestGap, d.activeAt = max(d.longestGap, now-d.activeAt), now
 	if attempt != nil {
-		others := slices.DeleteFunc(d.attempts, func(other *FailedAttempt) bool { return other.Node == attempt.Node })
+		others := slices.DeleteFunc(d.attempts, func(other *FailedAttempt) bool {
+			return other.Node == attempt.Node && other.pool == attempt.pool
+		})
 		d.attempts = slices.Insert(others, 0, attempt)
 	}
 }

@@ -4,58 +4,104 @@ import (
 	"context"
 	"errors"
 	"net"
-	"sync/atomic"
+	"sync"
+	"syscall"
 	"time"
 )
 
-// lookupTimeout is how long a dial by name may take before the last working address is tried beside it.
-const lookupTimeout = 200 * time.Millisecond
+const (
+	// lookupTimeout is how long a connection waits for the name server if earlier addresses are known.
+	lookupTimeout = 200 * time.Millisecond
+	// fallbackDelay is how long one address family can connect alone, before the other is tried beside it (RFC 8305).
+	fallbackDelay = 250 * time.Millisecond
+)
 
-// keepingAddress returns a dial function for one endpoint that outlasts a DNS outage.
-func keepingAddress(running context.Context, dial dialFunc) dialFunc {
-	var known atomic.Pointer[string]
-	var isRefreshing atomic.Bool
-	remember := func(conn net.Conn) {
-		if remote, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
-			text := remote.String()
-			known.Store(&text)
+// A nameDialer connects the pools of one endpoint. It keeps the last addresses through a DNS outage (rule 25).
+type nameDialer struct {
+	client *Client
+	book   addressBook
+
+	mu sync.Mutex
+	// lookup is nil unless one runs.
+	lookup *lookup
+}
+
+type lookup struct {
+	done chan struct{}
+	// err can be read after done.
+	err error
+}
+
+// forPool returns the dial function of one connection pool.
+func (d *nameDialer) forPool(pool int) dialFunc {
+	return func(ctx context.Context, network, target string) (net.Conn, error) {
+		err := d.awaitLookup(ctx, target)
+		choice := d.book.choose(pool)
+		if choice == nil {
+			return nil, err
 		}
-	}
-	// Without this, a client with a slow name server would stay at an old address that still accepts connections.
-	refresh := func(network, address string) {
-		defer isRefreshing.Store(false)
-		ctx, cancel := context.WithTimeout(running, defaultTimeout)
-		defer cancel()
-		if conn, err := dial(ctx, network, address); err == nil {
-			remember(conn)
-			conn.Close()
-		}
-	}
-	return func(ctx context.Context, network, address string) (conn net.Conn, err error) {
-		began, fallback := time.Now(), known.Load()
-		if fallback == nil || *fallback == address {
-			conn, err = dial(ctx, network, address)
-		} else {
-			conn, err = dialWithFallback(ctx, dial, network, address, *fallback)
-		}
-		switch {
-		case err != nil:
-		case fallback == nil || conn.RemoteAddr().String() != *fallback:
-			remember(conn)
-		case *fallback != address && time.Since(began) >= lookupTimeout && !isRefreshing.Swap(true):
-			go refresh(network, address)
-		}
-		return conn, err
+		return race(ctx, d.client.dial, network, choice)
 	}
 }
 
-// dialWithFallback also dials fallback if address is slow or does not resolve. It returns the first connection.
-func dialWithFallback(ctx context.Context, dial dialFunc, network, address, fallback string) (net.Conn, error) {
+// awaitLookup resolves the name. A lookup that is too slow for this connection still serves the next one.
+func (d *nameDialer) awaitLookup(ctx context.Context, target string) error {
+	var timeout <-chan time.Time
+	if len(d.book.all()) > 0 {
+		timeout = time.After(lookupTimeout)
+	}
+	current := d.joinLookup(target)
+	select {
+	case <-current.done:
+		return current.err
+	case <-timeout:
+		return context.DeadlineExceeded
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (d *nameDialer) joinLookup(target string) *lookup {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.lookup == nil {
+		d.lookup = &lookup{done: make(chan struct{})}
+		go func() {
+			err := d.resolve(target)
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.lookup.err = err
+			close(d.lookup.done)
+			d.lookup = nil
+		}()
+	}
+	return d.lookup
+}
+
+func (d *nameDialer) resolve(target string) error {
+	name, port, _ := net.SplitHostPort(target)
+	hosts, err := d.client.lookUp(d.client.running, name)
+	if err != nil {
+		return err
+	}
+	if len(hosts) == 0 {
+		return &net.DNSError{Err: "no addresses", Name: name}
+	}
+	var found []address
+	for _, host := range hosts {
+		found = append(found, address(net.JoinHostPort(host, port)))
+	}
+	d.book.update(found)
+	return nil
+}
+
+// race dials the next address when the previous one has failed or is slow. It returns the first connection.
+func race(ctx context.Context, dial dialFunc, network string, addresses []address) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	conns, failures := make(chan net.Conn), make(chan error, 2)
-	try := func(address string) {
-		conn, err := dial(ctx, network, address)
+	conns, failures := make(chan net.Conn), make(chan error, len(addresses))
+	try := func(target address) {
+		conn, err := dial(ctx, network, string(target))
 		if err != nil {
 			failures <- err
 			return
@@ -67,23 +113,23 @@ func dialWithFallback(ctx context.Context, dial dialFunc, network, address, fall
 			failures <- ctx.Err()
 		}
 	}
-	go try(address)
-	var first error
-	for inFlight, timer := 1, time.After(lookupTimeout); inFlight > 0; {
+	var failure error
+	for started, failed := 0, 0; failed < len(addresses); {
+		if started < len(addresses) {
+			go try(addresses[started])
+			started++
+		}
 		select {
 		case conn := <-conns:
 			return conn, nil
 		case err := <-failures:
-			if inFlight--; first == nil {
-				first = err
+			failed++
+			// A refusal says more than the error of a family that this machine cannot use.
+			if !errors.Is(failure, syscall.ECONNREFUSED) {
+				failure = err
 			}
-			if timer == nil || !errors.As(err, new(*net.DNSError)) {
-				continue
-			}
-		case <-timer:
+		case <-time.After(fallbackDelay):
 		}
-		inFlight, timer = inFlight+1, nil
-		go try(fallback)
 	}
-	return nil, first
+	return nil, failure
 }

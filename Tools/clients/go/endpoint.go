@@ -39,8 +39,11 @@ type endpoint struct {
 	asWritten *endpoint
 	// transport has no limit on connections, so that a renewal never waits for another request.
 	transport *http.Transport
+	// pool numbers the connection pools of a lone endpoint, and is 0 in a list. The pools share book and isReported.
+	pool int
+	book *addressBook
 	// isReported is set from a warning about this endpoint until its next success.
-	isReported atomic.Bool
+	isReported *atomic.Bool
 }
 
 // A response comes from Leasehold, and not from a proxy.
@@ -95,6 +98,12 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 }
 
 func (e *endpoint) closeIdleConnections() { e.transport.CloseIdleConnections() }
+
+// replaceConnections makes the next message use a new connection, to another address if possible.
+func (e *endpoint) replaceConnections() {
+	e.book.moveOn(e.pool)
+	e.closeIdleConnections()
+}
 
 // isPrivate reports whether nobody else can read what is sent to the endpoint.
 func (e *endpoint) isPrivate() bool {

@@ -142,8 +142,18 @@ func (f *fakeCluster) dial(ctx context.Context, _, address string) (net.Conn, er
 	near, far := net.Pipe()
 	host, _, _ := net.SplitHostPort(address)
 	go f.serve(far, host)
-	return near, nil
+	return fakeConn{near, address}, nil
 }
+
+// A fakeConn is also its own remote address.
+type fakeConn struct {
+	net.Conn
+	address string
+}
+
+func (c fakeConn) RemoteAddr() net.Addr { return c }
+func (c fakeConn) Network() string      { return "tcp" }
+func (c fakeConn) String() string       { return c.address }
 
 func (f *fakeCluster) serve(conn net.Conn, node string) {
 	defer conn.Close()

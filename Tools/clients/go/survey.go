@@ -160,7 +160,7 @@ func (s *survey) findObstacle(first clusterReport, hasMajority bool, now instant
 
 // isNamedByMajority gives each endpoint one vote, which needs most of its addresses that have not failed.
 func (c *Client) isNamedByMajority(id string, probes []*surveyProbe) bool {
-	margins := make([]int, len(c.endpoints))
+	margins := make([]int, len(c.config.Endpoints))
 	for _, probe := range probes {
 		if probe.id == id {
 			margins[probe.endpoint]++
@@ -174,7 +174,7 @@ func (c *Client) isNamedByMajority(id string, probes []*surveyProbe) bool {
 			votes++
 		}
 	}
-	return votes > len(c.endpoints)/2
+	return votes > len(c.config.Endpoints)/2
 }
 
 // askEndpoints asks every address of every endpoint, until most endpoints name the cluster.
@@ -184,7 +184,7 @@ func (c *Client) askEndpoints(cluster string) []*surveyProbe {
 	var (
 		mu      sync.Mutex
 		probes  []*surveyProbe
-		spare   = maxEndpoints - len(c.endpoints)
+		spare   = maxEndpoints - len(c.config.Endpoints)
 		pending sync.WaitGroup
 	)
 	ask := func(probe *surveyProbe, address string) {
@@ -201,12 +201,12 @@ func (c *Client) askEndpoints(cluster string) []*surveyProbe {
 			cancel()
 		}
 	}
-	pending.Add(len(c.endpoints))
-	for index, e := range c.endpoints {
+	pending.Add(len(c.config.Endpoints))
+	for index, e := range c.endpoints[:len(c.config.Endpoints)] {
 		go func() {
 			defer pending.Done()
 			addresses, _ := c.lookUp(ctx, e.url.Hostname())
-			if len(addresses) == 0 || (len(addresses) == 1 && len(c.endpoints) == 1) {
+			if len(addresses) == 0 || (len(addresses) == 1 && c.hasLoneEndpoint()) {
 				return
 			}
 			mu.Lock()

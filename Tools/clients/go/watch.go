@@ -116,7 +116,7 @@ func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(
 		next := (probe.endpoint + 1) % len(c.endpoints)
 		w.nextEndpoint = &next
 		if ctx.Err() != nil {
-			endpoint.closeIdleConnections()
+			endpoint.replaceConnections()
 			return endpoint.silenceError()
 		}
 		return failure

@@ -2,7 +2,7 @@
 
 import { hostname } from "node:os";
 import { SystemClock } from "./clock.js";
-import { HTTPEndpoint } from "./endpoint.js";
+import { createEndpoints } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { resolveSchedule, runJob } from "./job.js";
 import { lead } from "./lead.js";
@@ -10,7 +10,6 @@ import { logWarning } from "./log.js";
 import { observe } from "./observe.js";
 import { DAY_MS } from "./occurrence.js";
 import { PartitionWorker } from "./partition-worker.js";
-import { shuffled } from "./policy.js";
 import { checkToken, getLease, getMembers, listLeases, listRecords } from "./reads.js";
 import { readRecord, writeRecord } from "./records.js";
 import { register } from "./registration.js";
@@ -78,9 +77,7 @@ export class ClusterClient {
   constructor(options: ClientOptions = {}, environment: Record<string, string | undefined> = process.env) {
     checkOptions(options, ["endpoints", "tls", "credentialFile", "requestTimeoutMs", "holder", "onWarning"]);
     const settings = resolveSettings(options, environment);
-    // Clients spread over the nodes, also when one fails.
-    const endpoints = shuffled(settings.endpoints).map((url) => new HTTPEndpoint(url, settings));
-    this.#session = new Session(new SystemClock(), endpoints, {
+    this.#session = new Session(new SystemClock(), createEndpoints(settings), {
       timeoutMs: checkNumber("requestTimeoutMs", options.requestTimeoutMs ?? 10_000, 1, DAY_MS),
       holder: options.holder ?? `${hostname()}:${process.pid}`,
       onWarning: options.onWarning ?? logWarning,

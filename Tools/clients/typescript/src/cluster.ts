@@ -1,3 +1,4 @@
+import { hasMajority, type Origin } from "./addresses.js";
 import { LeaseholdError } from "./errors.js";
 import { asBigInt, asString, parseBody, type Response } from "./wire.js";
 
@@ -20,6 +21,19 @@ export interface ClusterReport {
   readonly hasLeader: boolean;
   /** The cluster from whose backup this one was restored. */
   readonly predecessor?: unknown;
+  readonly origin?: Origin | undefined;
+}
+
+/** A cluster that has shown a leader since the client's own last did. */
+interface OtherCluster {
+  readonly id: string;
+  readonly since: number;
+  seenAt: number;
+  isRestored?: boolean;
+  /** Each endpoint that was tried since then, and when it last reported this cluster. */
+  readonly reports: Map<number, number>;
+  /** The addresses that have recently reported this cluster, and when. */
+  reporters: (Origin & { at: number })[];
 }
 
 /** Reads the answer to `GET cluster`. */
@@ -39,7 +53,8 @@ export function parseReport(endpoint: number, response: Response): ClusterReport
  *
  * A client stays with the first cluster that shows a leader (rule 21). Another one counts as the replacement when it
  * has been the only one with a leader for a while, and all endpoints were tried. Unless it was restored from the
- * client's cluster, most endpoints must report it. So one wrong address never attracts the client.
+ * client's cluster, most endpoints must report it, each with most of its addresses. So one wrong address never
+ * attracts the client.
  */
 export class ClusterView {
   id: string | undefined;
@@ -55,8 +70,7 @@ export class ClusterView {
   rollback: LeaseholdError | undefined;
   readonly #endpointCount: number;
   #logTimeSeenAt = -Infinity;
-  /** `reports` has each endpoint that was tried since then, and when it last reported the other cluster. */
-  #other: { id: string; since: number; seenAt: number; isRestored?: boolean; reports: Map<number, number> } | undefined;
+  #other: OtherCluster | undefined;
 
   constructor(endpointCount: number) {
     this.#endpointCount = endpointCount;
@@ -67,7 +81,7 @@ export class ClusterView {
   }
 
   /** Returns false if the report is of another cluster than the client's own. */
-  recordReport({ endpoint, id, logTime, hasLeader, predecessor }: ClusterReport, now: number): boolean {
+  recordReport({ endpoint, id, logTime, hasLeader, predecessor, origin }: ClusterReport, now: number): boolean {
     // Such a node neither attracts the client nor keeps it.
     if (!hasLeader) return id === (this.id ?? id);
     this.id ??= id;
@@ -79,11 +93,11 @@ export class ClusterView {
       return true;
     }
     if (this.#other?.id !== id || now - this.#other.seenAt >= CHANGE_DELAY_MS) {
-      this.#other = { id, since: now, seenAt: now, reports: new Map() };
+      this.#other = { id, since: now, seenAt: now, reports: new Map(), reporters: [] };
     }
     this.#other.seenAt = now;
     this.#other.isRestored ||= predecessor === this.id;
-    this.#other.reports.set(endpoint, now);
+    recordVote(this.#other, endpoint, origin, now);
     return false;
   }
 
@@ -123,4 +137,13 @@ export class ClusterView {
     this.#logTimeSeenAt = -Infinity;
     this.#other = undefined;
   }
+}
+
+function recordVote(other: OtherCluster, endpoint: number, origin: Origin | undefined, now: number): void {
+  if (origin) {
+    const isRepeated = ({ address, port }: Origin) => address === origin.address && port === origin.port;
+    const recent = other.reporters.filter((reporter) => now - reporter.at < CHANGE_DELAY_MS && !isRepeated(reporter));
+    other.reporters = [...recent, { ...origin, at: now }];
+  }
+  if (other.isRestored || !origin || hasMajority(origin, other.reporters)) other.reports.set(endpoint, now);
 }

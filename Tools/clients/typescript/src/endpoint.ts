@@ -3,12 +3,13 @@ import http from "node:http";
 import https from "node:https";
 import type { LookupFunction, Socket } from "node:net";
 import tls from "node:tls";
+import { type AddressBook, LONE_ENDPOINT_POOLS, type Origin } from "./addresses.js";
 import type { ErrorCode } from "./codes.js";
 import { CertificateFolder, readCredential } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
 import { type FailureKind, silenceError, UnreachableError } from "./failures.js";
-import { fixedAddress, keepingAddresses } from "./lookup.js";
-import { messageOf } from "./policy.js";
+import { fixedAddress, NameResolver } from "./lookup.js";
+import { messageOf, shuffled } from "./policy.js";
 import { inOwnContext } from "./real-time.js";
 import type { Settings } from "./settings.js";
 import { doNothing } from "./signals.js";
@@ -38,6 +39,8 @@ export interface Attempt {
   readonly isSent: boolean;
   /** Whether the connection has carried an earlier message. */
   readonly isReused: boolean;
+  /** Set when a response arrives. */
+  readonly origin?: Origin | undefined;
   /** Rejects with a `LeaseholdError`, also if the response is not from a node. */
   readonly response: Promise<Response & { stream?: AsyncIterable<Uint8Array> }>;
   abort(): void;
@@ -50,18 +53,32 @@ export interface Endpoint {
   readonly isDefault: boolean;
   /** Whether the user wrote a URL. */
   readonly isURL: boolean;
+  /** Numbers the connection pools of a lone endpoint. It is 0 in a list. */
+  readonly pool: number;
   send(message: Message): Attempt;
   /** Returns the IP addresses of the host. */
   lookUp(): Promise<string[]>;
-  /** Makes the next message use a new connection. */
-  closeIdleConnections(): void;
+  /** Makes the next message use a new connection, to another address if possible. */
+  replaceConnections(): void;
   close(): void;
+}
+
+/** Returns the endpoints of a client. A lone endpoint is listed once for each of its connection pools. */
+export function createEndpoints(settings: Settings): Endpoint[] {
+  const pools = settings.endpoints.length === 1 ? LONE_ENDPOINT_POOLS : 1;
+  // Clients spread over the nodes, also when one fails.
+  return shuffled(settings.endpoints).flatMap((url) => {
+    const resolver = new NameResolver();
+    return Array.from({ length: pools }, (_, pool) => new HTTPEndpoint(url, settings, resolver, pool));
+  });
 }
 
 export class HTTPEndpoint implements Endpoint {
   readonly address: string;
   readonly isDefault: boolean;
   readonly isURL: boolean;
+  readonly pool: number;
+  readonly #book: AddressBook;
   readonly #url: URL;
   readonly #isSecure: boolean;
   readonly #credentialFile: string | undefined;
@@ -70,7 +87,9 @@ export class HTTPEndpoint implements Endpoint {
   readonly #agent: http.Agent;
   readonly #asWritten: HTTPEndpoint | undefined;
 
-  constructor(url: URL, settings: Settings) {
+  constructor(url: URL, settings: Settings, resolver = new NameResolver(), pool = 0) {
+    this.pool = pool;
+    this.#book = resolver.book;
     this.address = url.href.slice(0, -1);
     this.#url = url;
     this.isDefault = settings.hasDefaultEndpoints;
@@ -80,7 +99,7 @@ export class HTTPEndpoint implements Endpoint {
     this.#host = url.hostname.replace(/^\[|\]$/g, "");
     this.#tlsFolder = settings.tls;
     // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
-    const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS, lookup: keepingAddresses() };
+    const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS, lookup: resolver.forPool(pool) };
     this.#agent = this.#createAgent(options);
     const asWritten = settings.asWritten?.get(url);
     this.#asWritten = asWritten && new HTTPEndpoint(asWritten, { ...settings, credentialFile: undefined });
@@ -92,7 +111,7 @@ export class HTTPEndpoint implements Endpoint {
 
   #send(message: Message): Attempt {
     let abort: () => void = doNothing;
-    const state = { isSent: false, isReused: false };
+    const state = { isSent: false, isReused: false, origin: undefined as Origin | undefined };
     const response: Attempt["response"] = new Promise((resolve, reject) => {
       const sent = this.#request(message);
       abort = () => sent.destroy();
@@ -100,7 +119,7 @@ export class HTTPEndpoint implements Endpoint {
         const failure = this.#describe(error, sent.socket);
         sent.destroy();
         const written = message.headers["Leasehold-Cluster"] || message.address ? undefined : this.#asWritten;
-        if (!written || (error as NodeJS.ErrnoException).code !== "ECONNREFUSED") return reject(failure);
+        if (!written || !isRefusal(error)) return reject(failure);
         // Only an answer distinguishes a wrong port from a cluster that is down (rule 19).
         const probe = written.send({ method: "GET", path: "", headers: { Connection: "close" } });
         abort = probe.abort;
@@ -126,7 +145,11 @@ export class HTTPEndpoint implements Endpoint {
         socket.destroy();
         fail(otherProgramError(this.address, 101));
       });
-      sent.on("response", (incoming) => receive(this.address, incoming, message).then(resolve, fail));
+      sent.on("response", (incoming) => {
+        const { remoteAddress: address = "", remotePort: port = 0 } = incoming.socket;
+        state.origin = { address, port, addresses: this.#book.addresses };
+        receive(this.address, incoming, message).then(resolve, fail);
+      });
       sent.end(message.body);
     });
     return Object.assign(state, { response, abort: () => abort() });
@@ -137,7 +160,8 @@ export class HTTPEndpoint implements Endpoint {
     return [...new Set(found.map(({ address }) => address))];
   }
 
-  closeIdleConnections(): void {
+  replaceConnections(): void {
+    this.#book.moveOn(this.pool);
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 
@@ -180,7 +204,7 @@ export class HTTPEndpoint implements Endpoint {
       const advice = `${NODE_SYNTAX}, or use its HTTP port, 7601 by default, in a URL`;
       return outage("wrong_port", `is the wrong port for HTTP; ${advice}`);
     }
-    if (code === "ECONNREFUSED")
+    if (isRefusal(error))
       return outage("refused", "cannot be reached: connection refused; check that a node listens there");
     if (code === "ETIMEDOUT") return silenceError(this.address);
     if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
@@ -203,6 +227,12 @@ export class HTTPEndpoint implements Endpoint {
     if (alert) return refusal("unauthenticated", `refuses the client's certificate: ${alert[1]}`);
     return outage("connection", `cannot be reached: ${text}`);
   }
+}
+
+/** A refusal says more than the error of an address family that this machine cannot use. */
+function isRefusal(error: unknown): boolean {
+  const { errors = [error] } = error as Partial<AggregateError>;
+  return errors.some((each: NodeJS.ErrnoException) => each.code === "ECONNREFUSED");
 }
 
 function otherProgramError(address: string, status: number): LeaseholdError {

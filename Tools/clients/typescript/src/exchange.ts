@@ -1,3 +1,4 @@
+import { LONE_ENDPOINT_POOLS } from "./addresses.js";
 import type { Cancel, Clock } from "./clock.js";
 import type { ClusterView } from "./cluster.js";
 import { EARLY_ANSWER_DELAY_MS, type EarlyAttempts } from "./early-attempts.js";
@@ -84,6 +85,7 @@ export class Exchange<T> {
   readonly result: Promise<Answer<T>>;
   readonly #network: Network;
   readonly #options: ExchangeOptions<T>;
+  readonly #startedAt: number;
   readonly #refusals = new Set<number>();
   readonly #failures = new Failures();
   /** The endpoints at which the next attempt needs a new connection. */
@@ -102,6 +104,7 @@ export class Exchange<T> {
   constructor(network: Network, options: ExchangeOptions<T>) {
     this.#network = network;
     this.#options = options;
+    this.#startedAt = network.clock.now();
     this.result = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
@@ -122,7 +125,8 @@ export class Exchange<T> {
     const { earlyAttempts, endpoints } = this.#network;
     const usualAt = sentAt + silenceMs;
     const at = sentAt + earlyAttempts.firstSilenceMs(silenceMs);
-    if (endpoints.length === 1 || at >= Math.min(usualAt, this.#options.deadline)) return;
+    const hasLoneEndpoint = endpoints.some(({ pool }) => pool > 0);
+    if (hasLoneEndpoint || at >= Math.min(usualAt, this.#options.deadline)) return;
     this.#schedule(at, () => (earlyAttempts.spend() ? this.#startAttempt(true) : this.#schedule(usualAt)));
   }
 
@@ -166,16 +170,16 @@ export class Exchange<T> {
       return;
     }
     this.#lastIndex = index;
-    // Another attempt would only queue behind an open one. But a single endpoint may be a load balancer.
+    // Another attempt would only queue behind an open one.
     const isAwaited = this.#flights.some((flight) => flight.index === index && sentAt < this.#openUntil(flight));
-    if (isAwaited && endpoints.length > 1) {
+    if (isAwaited) {
       this.#latest = undefined;
       this.#tryNextEndpoint();
       return;
     }
     const replaced = this.#replacedFlight(index);
     if (replaced && this.#land(replaced)) this.#abort([replaced]);
-    if (this.#suspects.delete(index)) endpoint.closeIdleConnections();
+    if (this.#suspects.delete(index)) endpoint.replaceConnections();
     // Backs off once each further attempt would close another one. The nodes may be slow because of handshakes.
     const doublings = this.#silentAttempts + 2 - MAX_ATTEMPTS_IN_FLIGHT;
     const silenceMs = silenceBackoff(doublings, this.#options.silenceMs, this.#options.ttlMs);
@@ -204,7 +208,7 @@ export class Exchange<T> {
   #replacedFlight(index: number): Flight | undefined {
     const isRenewal = this.#options.patienceMs !== undefined;
     const atSameEndpoint = this.#flights.find((flight) => flight.index === index);
-    if (isRenewal && atSameEndpoint && this.#network.endpoints.length > 1) return atSameEndpoint;
+    if (isRenewal && atSameEndpoint) return atSameEndpoint;
     if (this.#flights.length < MAX_ATTEMPTS_IN_FLIGHT) return;
     // Other requests keep their oldest attempt, so that a slow cluster has the whole timeout to answer.
     return this.#flights[isRenewal ? 0 : 1];
@@ -240,7 +244,7 @@ export class Exchange<T> {
     const known = error instanceof LeaseholdError ? error : new UnreachableError("connection", messageOf(error));
     // Even a connection that the server has closed while it was idle may have delivered the message.
     this.mayTakeEffect ||= flight.attempt.isSent && kindOf(known) !== "wrong_port";
-    flight.endpoint.closeIdleConnections();
+    flight.endpoint.replaceConnections();
     this.#retry(flight, known);
   }
 
@@ -263,7 +267,8 @@ export class Exchange<T> {
         [refusal, status] = [new LeaseholdError(outage ? "no_quorum" : "unreachable", outage ?? "no leader"), 503];
       }
       const hasLeader = !refusal || (!LEADERLESS_CODES.includes(refusal.code) && refusal.details.has_leader !== false);
-      const report = { endpoint: flight.index, logTime, hasLeader, predecessor: refusal?.details.predecessor };
+      const predecessor = refusal?.details.predecessor;
+      const report = { endpoint: flight.index, logTime, hasLeader, predecessor, origin: flight.attempt.origin };
       const isOwn = !id || (isProbe && !cluster.id) || cluster.recordReport({ ...report, id }, clock.now());
       this.mayTakeEffect ||= refusal ? refusal.errorClass === "unknown" : !isOwn;
       if (!isOwn) {
@@ -300,9 +305,12 @@ export class Exchange<T> {
       else this.#network.cluster.preferred = flight.index;
       return;
     }
-    // A new connection may have a newer certificate. Behind a load balancer, it may also reach another node.
-    const isOnlyEndpoint = this.#network.endpoints.length === 1;
-    if (kind === "endpoint" || (status >= 500 && isOnlyEndpoint)) flight.endpoint.closeIdleConnections();
+    // A new connection may have a newer certificate.
+    if (kind === "endpoint") flight.endpoint.replaceConnections();
+    // A load balancer may have led all pools to one node. One new connection in each round finds another.
+    const isLastPool = flight.endpoint.pool === LONE_ENDPOINT_POOLS - 1;
+    const outlastsElection = this.#network.clock.now() - this.#startedAt >= 2 * this.#options.silenceMs;
+    if (status >= 500 && isLastPool && outlastsElection) this.#suspects.add(flight.index);
     const { address, isURL } = flight.endpoint;
     if (error.code === "unreachable" || error.code === "outcome_unknown") {
       // The node's advice is for callers that retry by hand.
@@ -315,8 +323,8 @@ export class Exchange<T> {
     }
   }
 
-  #record({ endpoint }: Flight, error: LeaseholdError, isPremature = false): void {
-    const failure = { node: endpoint.address, error, isPremature };
+  #record({ endpoint, index }: Flight, error: LeaseholdError, isPremature = false): void {
+    const failure = { node: endpoint.address, endpoint: index, error, isPremature };
     this.#failures.record(failure);
     this.#options.onFailure?.(failure);
   }
@@ -332,7 +340,7 @@ export class Exchange<T> {
   }
 
   #isUnanimous(error: LeaseholdError): boolean {
-    return this.#failures.count(kindOf(error)) === new Set(this.#network.endpoints.map(({ address }) => address)).size;
+    return this.#failures.count(kindOf(error)) === this.#network.endpoints.length;
   }
 
   /** Returns the error of a mistake in the endpoints, if the failure is one and all endpoints share it (rule 19). */

@@ -65,6 +65,8 @@ export function pauseError(address: string): LeaseholdError {
 export interface Failure {
   /** The URL of the endpoint. */
   readonly node: string;
+  /** The index of the endpoint. The pools of a lone endpoint have the same URL. */
+  readonly endpoint: number;
   readonly error: LeaseholdError;
   /** Marks a silence so short that the node may still repeat its last answer. */
   readonly isPremature?: boolean;
@@ -72,12 +74,12 @@ export interface Failure {
 
 /** The newest failure of each endpoint. */
 export class Failures {
-  readonly #newest = new Map<string, Failure>();
+  readonly #newest = new Map<number, Failure>();
 
   record(failure: Failure): void {
-    if (failure.isPremature && this.#newest.has(failure.node)) return;
-    this.#newest.delete(failure.node);
-    this.#newest.set(failure.node, failure);
+    if (failure.isPremature && this.#newest.has(failure.endpoint)) return;
+    this.#newest.delete(failure.endpoint);
+    this.#newest.set(failure.endpoint, failure);
   }
 
   /** Among failures of one kind, it is the newest. */

@@ -43,7 +43,7 @@ export class Survey {
   constructor(clock: Clock, cluster: ClusterView, endpoints: readonly Endpoint[]) {
     this.#clock = clock;
     this.#cluster = cluster;
-    this.#endpoints = endpoints;
+    this.#endpoints = endpoints.filter(({ pool }) => pool === 0);
   }
 
   /**
@@ -71,7 +71,8 @@ export class Survey {
     this.#nextRoundAt = Infinity;
     const probes = await this.#askEndpoints(first.id);
     const hasMajority = this.#isNamedByMajority(first.id, probes);
-    probes.push({ endpoint: first.endpoint, name: String(this.#endpoints[first.endpoint]?.address), report: first });
+    const endpoint = first.endpoint % this.#endpoints.length;
+    probes.push({ endpoint, name: String(this.#endpoints[endpoint]?.address), report: first });
     const leading = new Set(probes.flatMap(({ report }) => (report?.hasLeader ? [report.id] : [])));
     this.#recordSightings(probes, leading);
     if (leading.size > 1) {

@@ -79,9 +79,12 @@ export function fakeSession(answer = healthy, { nodes = [0, 1, 2], clusterAt = (
   const sent = [];
   const closed = [];
   const surveyed = [];
-  const endpoints = nodes.map((node) => ({
-    address: `node-${node}`,
-    closeIdleConnections: () => void closed.push(node),
+  // Like `createEndpoints`. The number of a pool then stands for the node.
+  const isLone = nodes.length === 1;
+  const endpoints = (isLone ? [0, 1, 2] : nodes).map((node) => ({
+    address: `node-${isLone ? 0 : node}`,
+    pool: isLone ? node : 0,
+    replaceConnections: () => void closed.push(node),
     close() {},
     lookUp: async () => ["10.0.0.1"],
     send({ path, headers, body, address }) {

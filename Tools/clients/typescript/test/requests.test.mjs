@@ -41,13 +41,11 @@ test("later requests go to the node that has answered", async () => {
   );
 });
 
-test("a node without a leader keeps its connection, unless it may be a load balancer", async () => {
-  for (const nodes of [[0], [0, 1, 2]]) {
-    const { clock, sent, closed, session } = fakeSession(() => refusal(503, "unreachable"), { nodes });
-    observe(session.requests.send(change));
-    await clock.advance(10_000);
-    assert.equal(closed.length, nodes.length === 1 ? sent.length : 0);
-  }
+test("a node without a leader keeps its connection", async () => {
+  const { clock, closed, session } = fakeSession(() => refusal(503, "unreachable"));
+  observe(session.requests.send(change));
+  await clock.advance(10_000);
+  assert.deepEqual(closed, []);
 });
 
 test("only a return to a silent endpoint needs a new connection", async () => {

@@ -10,6 +10,7 @@ from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.fault_proxy import DROP, FaultProxy
 from harness.gateway import SecureCluster, start_http
+from harness.lone_endpoint import HOST, LoneEndpoint
 from harness.network import Names
 from harness.ports import free_base
 from harness.relay import Relay
@@ -191,3 +192,50 @@ def test_rule21_client_follows_no_restore_while_the_old_cluster_leads(lab):
     proxy.heal()
     candidate.started()
     lab.wait_for_claims(1)
+
+
+@pytest.mark.for_run
+def test_rule21_one_foreign_address_of_three_attracts_no_client_while_production_has_no_leader(lab, namespace):
+    lab.cluster, stranger = start_http(lab.stage, nodes=3, http_host=HOST), start_http(lab.stage, http_host=HOST)
+    targets = lab.addresses([stranger.nodes[1], lab.cluster.nodes[1], lab.cluster.nodes[2]])
+    endpoint = LoneEndpoint(lab, targets)
+    endpoint.offer(targets[1:])
+    lab.caller().post("acquire", name=lab.name, ttl="10m")
+    candidate = endpoint.start().lead(lab.name, ttl=3)
+    lab.wait_for_claims(1, 1)
+    for number in (2, 3):
+        lab.cluster.nodes[number].kill()
+    endpoint.offer(targets)
+    time.sleep(5)
+    newcomer = endpoint.start().lead(f"{lab.name}/new", ttl=3)
+    time.sleep(20)
+    assert not candidate.tenures and not newcomer.tenures, "another cluster has granted the lease"
+    assert not candidate.done, "the candidate has not waited"
+
+
+@pytest.mark.parametrize("replacement", ["reinstall", "restore"])
+def test_rule21_candidate_of_one_name_moves_to_the_replacement(lab, namespace, replacement):
+    lab.cluster = start_http(lab.stage, nodes=3, http_host=HOST)
+    file = save_backup(lab)
+    lab.caller().post("acquire", name=lab.name, ttl="10m")
+    candidate = LoneEndpoint(lab, lab.addresses()).start().lead(lab.name, ttl=3)
+    lab.wait_for_claims(1, 1)
+    for node in lab.cluster.nodes.values():
+        node.lose_disk()
+    if replacement == "restore":
+        restore(lab.cluster.nodes[1], file)
+    else:
+        lab.cluster.is_initialized = False
+        lab.cluster.start()
+    candidate.started(seconds=45)
+
+
+def test_rule21_node_with_an_unused_ipv6_address_speaks_for_its_name(lab, namespace):
+    lab.cluster = start_http(lab.stage, http_host=HOST)
+    names = Names(lab.stage.directory, f"::1 {HOST}", f"127.0.0.1 {HOST}")
+    call = lab.start([lab.addresses()[0].replace("127.0.0.1", HOST)], prefix=names.prefix).lead(lab.name, ttl=2)
+    call.started()
+    lab.cluster.nodes[1].lose_disk()
+    lab.cluster.is_initialized = False
+    lab.cluster.start()
+    call.started(2, seconds=45)

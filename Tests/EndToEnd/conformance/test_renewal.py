@@ -114,13 +114,17 @@ def test_rule06_two_clients_pause_for_different_times(lab):
 
 
 def test_rule06_attempts_at_silent_nodes_slow_down(lab):
-    proxy = lab.proxy()
-    proxy.silence()
-    # With several endpoints, a client also skips those that have an open attempt.
-    lab.start(proxy.addresses[:1], timeout=30).send("get", name=lab.name)
+    # A client skips the endpoints that have an open attempt. With six endpoints, the next one never has.
+    proxies = lab.proxy(), lab.proxy()
+    for proxy in proxies:
+        proxy.silence()
+    addresses = [address for proxy in proxies for address in proxy.addresses]
+    # A native client dials apart from its attempts, so the number of its connections grows with the list.
+    lab.start(addresses[:1] if lab.library.is_native else addresses, timeout=30).send("get", name=lab.name)
     # A busy machine can only lower the count. An attempt each second gives 20.
     time.sleep(20)
-    assert len(proxy.connections) < 17, f"{len(proxy.connections)} connections in 20 s"
+    count = sum(len(proxy.connections) for proxy in proxies)
+    assert count < 17, f"{count} connections in 20 s"
 
 
 @pytest.mark.not_for("swift", reason="its requests share one connection")

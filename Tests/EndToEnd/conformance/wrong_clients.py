@@ -1,6 +1,7 @@
 """Planted bugs in the Python library. Each breaks one rule, and one test must catch it."""
 
 from conformance.wrong_clients_for_causes import WRONG_CLIENTS_FOR_CAUSES
+from conformance.wrong_clients_for_lone_endpoints import WRONG_CLIENTS_FOR_LONE_ENDPOINTS
 from conformance.wrong_clients_for_waiters import WRONG_CLIENTS_FOR_WAITERS
 from conformance.wrong_clients_for_work import WRONG_CLIENTS_FOR_WORK
 from harness.wrong_client import WrongClient
@@ -599,6 +600,7 @@ WRONG_CLIENTS = [
         case="key_reused",
     ),
     *WRONG_CLIENTS_FOR_CAUSES,
+    *WRONG_CLIENTS_FOR_LONE_ENDPOINTS,
     *WRONG_CLIENTS_FOR_WAITERS,
     *WRONG_CLIENTS_FOR_WORK,
 ]

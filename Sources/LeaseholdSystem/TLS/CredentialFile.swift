@@ -52,6 +52,10 @@ package struct CredentialFile: Sendable {
             throw .invalidFile(
                 path: path, reason: "it contains no credential; leasehold credential create makes one")
         }
+        let beginsLikeSecret = secretPrefix.utf8.starts(with: bytes.prefix(secretPrefix.utf8.count))
+        if beginsLikeSecret, bytes.count < secretBytes {
+            throw .invalidFile(path: path, reason: "the credential is incomplete")
+        }
         return bytes
     }
 }

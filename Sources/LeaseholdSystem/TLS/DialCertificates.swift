@@ -34,7 +34,12 @@ package struct DialCertificates: Sendable {
         if let files = reader.run({ try? CertificateFolder(folder.path, needsCertificate: false) }), files != folder,
             let changed = try? TLSContext(files, .dialing, .client)
         {
-            (self.folder, context) = (files, changed)
+            // A certificate that has disappeared is being replaced. Without it, the nodes would refuse the client.
+            let hasLostCertificate = files.certificates.isEmpty && !folder.certificates.isEmpty
+            if !hasLostCertificate {
+                self.folder = files
+                context = changed
+            }
         }
         return DialSecurity(context: context, node: node)
     }

@@ -9,16 +9,18 @@ final class CredentialFileTests: XCTestCase {
         let directory = try TemporaryDirectory()
         let path = "\(directory.path)/credential"
         func write(_ text: String) throws { try FileSystem.writeAll(Array(text.utf8), to: path) }
+        let first = "leasehold_" + String(repeating: "1", count: 43)
+        let second = "leasehold_" + String(repeating: "2", count: 43)
         assertThrows(TLSError.self) { _ = try CredentialFile(path) }
-        try write("\u{FEFF}leasehold_first\r\n")
+        try write("\u{FEFF}\(first)\r\n")
         var credential = try CredentialFile(path)
-        XCTAssertEqual(credential.nextConnection(timeout: .seconds(600)), Array("leasehold_first".utf8))
-        try write("leasehold_second")
-        XCTAssertEqual(credential.nextConnection(timeout: .seconds(600)), Array("leasehold_second".utf8))
+        XCTAssertEqual(credential.nextConnection(timeout: .seconds(600)), Array(first.utf8))
+        try write(second)
+        XCTAssertEqual(credential.nextConnection(timeout: .seconds(600)), Array(second.utf8))
         // The file may be in the middle of a change.
-        for text in ["", "\n", "two words", String(repeating: "a", count: 4_097)] {
+        for text in ["", "\n", "two words", "lease", String(first.dropLast()), String(repeating: "a", count: 4_097)] {
             try write(text)
-            XCTAssertEqual(credential.nextConnection(timeout: .seconds(600)), Array("leasehold_second".utf8))
+            XCTAssertEqual(credential.nextConnection(timeout: .seconds(600)), Array(second.utf8))
             assertThrows(TLSError.self) { _ = try CredentialFile(path) }
         }
     }

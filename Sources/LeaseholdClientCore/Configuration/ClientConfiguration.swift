@@ -20,6 +20,9 @@ package struct ClientConfiguration: Sendable {
     package var hedgeDelay: Nanoseconds = .milliseconds(100)
     /// The clock drift and the margin to assume, if they are stricter than the cluster's.
     package var validityRule = ValidityRule(driftPartsPerMillion: 0, margin: .zero)
+    /// How long before the end of a managed lease its work is stopped, as by `leasehold run`. A later renewal no longer
+    /// saves the work, so retries are planned for that moment. The validity of the lease is not affected.
+    package var stopMargin = Nanoseconds.zero
     /// The limit on requests in flight, up to ``ClientLimits/requests``.
     package var maxConcurrentRequests = 1_024
     /// The limit on managed leases, up to ``ClientLimits/leases``.

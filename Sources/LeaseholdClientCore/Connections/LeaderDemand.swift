@@ -59,7 +59,7 @@ struct LeaderDemand: Sendable {
 
     /// Records that a request is ready to be sent.
     /// - Parameters:
-    ///   - deadline: When the request fails, or the first lease that it renews expires.
+    ///   - deadline: When the request fails, or by when it must have renewed its first lease.
     ///   - shortest: The client does not search within this time.
     ///   - needsLeader: False if any node can answer.
     mutating func recordWait(

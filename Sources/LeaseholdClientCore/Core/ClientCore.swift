@@ -47,7 +47,7 @@ package struct ClientCore: Sendable {
     var connections: ConnectionPool
     var refusals = SettingsRefusals()
     var requests: RequestTable
-    var leases = LeaseTable()
+    var leases: LeaseTable
     var watches: WatchTable
     var watchBacklog = WatchBacklog()
 
@@ -68,6 +68,7 @@ package struct ClientCore: Sendable {
         survey = ClusterSurvey(configuration)
         connections = ConnectionPool(configuration, instance: instance, &context.random)
         requests = RequestTable(configuration, now: now)
+        leases = LeaseTable(stopMargin: configuration.stopMargin)
         watches = WatchTable(configuration)
     }
 

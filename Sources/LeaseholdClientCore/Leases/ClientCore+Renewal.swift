@@ -24,9 +24,10 @@ extension ClientCore {
             let ttl = leases[index].details.ttl
             // The expiry of a queued claim is an estimate. Only the cluster's answer confirms it (trap 61).
             let end = leases[index].isWaiting ? now + ttl : leases[index].expiresAt
-            requests.addLease(leases.handle(index), ttl: ttl, expiresAt: end, to: current, now: now)
+            let neededBy = leases[index].isWaiting ? end : leases.renewalDeadline(index, now: now)
+            requests.addLease(leases.handle(index), ttl: ttl, neededBy: neededBy, expiresAt: end, to: current, now: now)
             requests[current].attemptTimeout = Swift.min(
-                requests[current].attemptTimeout, renewalTimeout(of: index, expiresAt: end))
+                requests[current].attemptTimeout, renewalTimeout(of: index, neededBy: neededBy))
             if leases[index].failures > 0 { requests[current].repeatsRenewal = true }
             leases.beginRenewal(index)
         }
@@ -34,13 +35,13 @@ extension ClientCore {
     }
 
     /// How long the next attempt to renew a claim may be silent.
-    private func renewalTimeout(of index: Int, expiresAt: MonotonicTime) -> Nanoseconds {
+    private func renewalTimeout(of index: Int, neededBy: MonotonicTime) -> Nanoseconds {
         let patience = ClientTiming.renewalPatience(ttl: leases[index].details.ttl)
         // One silent node must not delay a hand-over.
         let hasWaitingCaller = leases[index].isUrgent || leases[index].isWaiting
         if hasWaitingCaller, leases[index].failures == 0 { return Swift.min(patience, configuration.attemptTimeout) }
         // A renewal that begins late still gets a second attempt.
-        return Swift.min(patience, Swift.max((expiresAt - context.now) / 2, patience / 4))
+        return Swift.min(patience, Swift.max((neededBy - context.now) / 2, patience / 4))
     }
 
     /// Handles a renewal that was not sent or not answered in time.

@@ -21,6 +21,15 @@ struct LeaseTable: Sendable {
     var grantNotices: [ClaimID: GrantNotice] = [:]
     /// Reused by each renewal.
     private var renewalItems: [Renewal] = []
+    /// See ``ClientConfiguration/stopMargin``.
+    private let stopMargin: Nanoseconds
+
+    init(stopMargin: Nanoseconds = .zero) {
+        #if PLANTED_BUGS
+        let stopMargin = planted(.stopMarginIgnored) ? .zero : stopMargin
+        #endif
+        self.stopMargin = stopMargin
+    }
 
     subscript(index: Int) -> ManagedLease {
         // Not `_read`: debug builds of Swift 6.3 can copy a field of a large value after they have freed it.
@@ -53,6 +62,12 @@ struct LeaseTable: Sendable {
         var shortest = Nanoseconds.max
         for lease in leases where lease.isActive { shortest = Swift.min(shortest, lease.details.ttl) }
         return shortest
+    }
+
+    /// By when a held lease must be renewed: before its work is stopped, and after that, before it expires.
+    func renewalDeadline(_ index: Int, now: MonotonicTime) -> MonotonicTime {
+        let stopAt = leases[index].expiresAt - stopMargin
+        return now < stopAt ? stopAt : leases[index].expiresAt
     }
 
     // MARK: Begin and end
@@ -193,7 +208,7 @@ struct LeaseTable: Sendable {
         if !isRisk, leases[index].waitingRequest == nil {
             pause = Swift.max(pause, context.random.duration(in: (patience / 8)...(patience / 4)))
         }
-        let remaining: Nanoseconds = leases[index].expiresAt - time
+        let remaining: Nanoseconds = renewalDeadline(index, now: time) - time
         // A held lease is renewed again in any case while there is time. A queued claim may wait beyond its estimated
         // end.
         let limit = leases[index].isWaiting ? pause : Swift.max(remaining / 2, .milliseconds(1))

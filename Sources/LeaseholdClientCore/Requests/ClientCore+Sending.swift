@@ -106,7 +106,7 @@ extension ClientCore {
 
     private mutating func recordDemand(of index: Int) {
         guard requests[index].pinnedEndpoint < 0 else { return }
-        let deadline = Swift.min(requests[index].deadline, requests[index].earliestExpiry)
+        let deadline = Swift.min(requests[index].deadline, requests[index].neededBy)
         let patience = requests[index].kind == .keepAlive ? requests[index].attemptTimeout : .zero
         connections.demand.recordWait(
             until: deadline, atLeast: patience, needsLeader: !requests[index].allowsStale, now: context.now)

@@ -112,8 +112,8 @@ struct PendingRequest: Sendable {
 
     /// The leases that a renewal is for, in the order of its items.
     var renewedLeases: [LeaseHandle] = []
-    /// When the first of them expires.
-    var earliestExpiry = MonotonicTime.never
+    /// When the first of them must be renewed, or its work is stopped.
+    var neededBy = MonotonicTime.never
     /// Whether the previous renewal of one of them has failed.
     var repeatsRenewal = false
 

@@ -364,10 +364,11 @@ struct RequestTable: Sendable {
 
     /// Adds a lease to a renewal, which fails if it finds no node within a quarter of the shortest TTL.
     mutating func addLease(
-        _ lease: LeaseHandle, ttl: Nanoseconds, expiresAt: MonotonicTime, to index: Int, now: MonotonicTime
+        _ lease: LeaseHandle, ttl: Nanoseconds, neededBy: MonotonicTime, expiresAt: MonotonicTime, to index: Int,
+        now: MonotonicTime
     ) {
         slots[index].renewedLeases.append(lease)
-        slots[index].earliestExpiry = Swift.min(slots[index].earliestExpiry, expiresAt)
+        slots[index].neededBy = Swift.min(slots[index].neededBy, neededBy)
         slots[index].deadline = Swift.max(slots[index].deadline, expiresAt)
         enter(.ready, index, until: Swift.min(slots[index].phaseEndsAt, now + ttl / 4))
     }
@@ -386,7 +387,7 @@ struct RequestTable: Sendable {
         for earlier in slots.indices where slots[earlier].phase == .awaitingLateAnswer {
             guard let attempt = slots[earlier].attempts.last, attempt.endpoint == endpoint else { continue }
             // A lease with a short TTL cannot wait for the renewal of one with a long TTL.
-            guard slots[earlier].earliestExpiry <= slots[index].earliestExpiry else { continue }
+            guard slots[earlier].neededBy <= slots[index].neededBy else { continue }
             end = Swift.max(end ?? .zero, attempt.sentAt + slots[earlier].attemptTimeout * 5 / 2)
         }
         return end

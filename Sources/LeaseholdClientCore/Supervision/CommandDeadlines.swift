@@ -16,8 +16,13 @@ package struct CommandDeadlines: Hashable, Sendable {
     /// The deadlines for a lease that is held until a given time. Killing a process takes a moment, and a busy machine
     /// reacts late. So KILL comes a twentieth of the TTL, but at most 500 ms, before the lease ends (trap 56).
     package init(heldUntil: MonotonicTime, ttl: Nanoseconds, grace: Nanoseconds) {
-        killAt = heldUntil - min(ttl / 20, .milliseconds(500))
-        terminateAt = killAt - grace
+        terminateAt = heldUntil - Self.stopMargin(ttl: ttl, grace: grace)
+        killAt = heldUntil - Self.stopMargin(ttl: ttl, grace: .zero)
+    }
+
+    /// How long before the end of its lease a command gets its first signal.
+    package static func stopMargin(ttl: Nanoseconds, grace: Nanoseconds) -> Nanoseconds {
+        min(ttl / 20, .milliseconds(500)) + grace
     }
 
     /// Deadlines that never pass.

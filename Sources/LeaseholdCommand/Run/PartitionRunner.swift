@@ -41,7 +41,7 @@ struct PartitionRunner: ~Copyable {
     /// Creates a runner from the command line.
     static func prepare(_ plan: RunOptions, count: Int, _ arguments: Arguments) throws(CommandError) -> PartitionRunner
     {
-        var session = try ClientSession(arguments, waits: true)
+        var session = try ClientSession(arguments, waits: true, stopMargin: plan.stopMargin)
         let worker: PartitionWorker
         do throws(LeaseError) {
             let seed = session.loop.cores[session.coreIndex].instance.rawValue

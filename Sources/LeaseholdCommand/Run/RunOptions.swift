@@ -16,6 +16,8 @@ struct RunOptions {
     let grace: Nanoseconds
     /// The time between TERM and KILL while the lease is still held.
     let stopGrace: Nanoseconds
+    /// How long before the end of a lease the command is ended.
+    var stopMargin: Nanoseconds { CommandDeadlines.stopMargin(ttl: acquire.ttl, grace: grace) }
     /// How long the command may run.
     let maxHold: Nanoseconds?
     /// With `--partitions`, the number of partitions in the group.

@@ -55,7 +55,7 @@ struct Runner: ~Copyable {
 
     /// Creates a runner from the command line.
     static func prepare(_ plan: RunOptions, _ arguments: Arguments) throws(CommandError) -> Runner {
-        var session = try ClientSession(arguments, waits: plan.wait != .none)
+        var session = try ClientSession(arguments, waits: plan.wait != .none, stopMargin: plan.stopMargin)
         let signals: SignalQueue
         do throws(SystemError) { signals = try blockSignals(for: &session) } catch {
             throw CommandError(error)

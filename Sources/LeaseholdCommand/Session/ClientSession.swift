@@ -36,7 +36,8 @@ package struct ClientSession: ~Copyable {
 
     /// Creates a client of the cluster that the arguments name.
     /// - Parameter waits: Whether the command outlasts an outage. Then only a mistake in its settings is an error here.
-    package init(_ arguments: Arguments, waits: Bool = false) throws(CommandError) {
+    /// - Parameter stopMargin: See ``ClientConfiguration/stopMargin``.
+    package init(_ arguments: Arguments, waits: Bool = false, stopMargin: Nanoseconds = .zero) throws(CommandError) {
         let (endpoints, areDefault) = (try arguments.endpoints(), arguments.hasDefaultEndpoints)
         let timeout = try arguments.timeout()
         var finding = ClusterProbe.Finding.nothing
@@ -45,24 +46,25 @@ package struct ClientSession: ~Copyable {
         } catch {
             guard waits, error.errorClass == .unavailable, error.code != .wrongCluster else { throw error }
         }
-        try self.init(endpoints, timeout, areDefault: areDefault, after: finding)
+        try self.init(endpoints, timeout, areDefault: areDefault, stopMargin: stopMargin, after: finding)
         if case .certain(let chosen) = finding { loop.cores[coreIndex].skipSurvey(choosing: chosen) }
     }
 
     /// Creates a client of the cluster at these endpoints.
     init(
-        _ endpoints: [Endpoint], _ timeout: Nanoseconds, areDefault: Bool = false,
+        _ endpoints: [Endpoint], _ timeout: Nanoseconds, areDefault: Bool = false, stopMargin: Nanoseconds = .zero,
         after finding: ClusterProbe.Finding = .nothing
     )
         throws(CommandError)
     {
-        do throws(SystemError) { try self.init(dialing: endpoints, timeout, areDefault, finding) } catch {
+        do throws(SystemError) { try self.init(dialing: endpoints, timeout, areDefault, stopMargin, finding) } catch {
             throw CommandError(error)
         }
     }
 
     private init(
-        dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ areDefault: Bool, _ finding: ClusterProbe.Finding
+        dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ areDefault: Bool, _ stopMargin: Nanoseconds,
+        _ finding: ClusterProbe.Finding
     )
         throws(SystemError)
     {
@@ -75,6 +77,7 @@ package struct ClientSession: ~Copyable {
         configuration.surveysBeforeAnyRequest = finding == .ambiguous
         (configuration.failsWhenRefused, configuration.hasDefaultEndpoints) = (true, areDefault)
         configuration.requestTimeout = timeout
+        configuration.stopMargin = stopMargin
         configuration.keepsSpareConnection = certificates != nil
         let core = ClientCore(
             configuration: configuration, instance: ClientInstance(try SystemRandom.next()),

@@ -14,7 +14,7 @@ package struct ClusterProbe: ~Copyable {
     package struct FoundNode: Sendable {
         /// The endpoint where it answered.
         package var endpoint: Endpoint
-        /// Whether the caller named this endpoint. Otherwise another node reported it.
+        /// Whether the caller named this endpoint, or a name with this address. Otherwise another node reported it.
         package var isNamed: Bool
         /// Its status.
         package let status: NodeStatus
@@ -39,12 +39,22 @@ package struct ClusterProbe: ~Copyable {
         case initialize(InitializeRequest)
 
         /// Whether it goes to each address of a name, because different nodes may answer there.
-        var asksAllAddresses: Bool { self != .status && self != .statusOfMembers }
+        var asksAllAddresses: Bool { self != .status }
+    }
+
+    /// Why an endpoint is asked.
+    private enum Origin {
+        /// The caller has named it.
+        case named
+        /// It is one of several addresses of a name. Its failure is not reported, because that of the name is.
+        case addressOfName
+        /// A node has reported it as the address of a member.
+        case reported
     }
 
     private struct Target {
         let endpoint: Endpoint
-        let isNamed: Bool
+        let origin: Origin
         let connection: ConnectionID
         let dialedAt: MonotonicTime
         /// When to give up on this node, once another one has answered.
@@ -89,6 +99,9 @@ package struct ClusterProbe: ~Copyable {
     private static var connectTimeout: Nanoseconds { .milliseconds(600) }
     /// How long a connected node may take to answer, in addition to the round trips. A suspended process never does.
     private static var answerTimeout: Nanoseconds { .milliseconds(250) }
+    /// How long a lone endpoint may be silent before it gets another connection, and how many it gets at most.
+    private static var redialDelay: Nanoseconds { .seconds(1) }
+    private static var maxDialsOfLoneEndpoint: Int { 4 }
     /// How long the other nodes may take to name their cluster once one node has.
     private static var clusterTimeout: Nanoseconds { .milliseconds(100) }
 
@@ -120,14 +133,15 @@ package struct ClusterProbe: ~Copyable {
             question, deadline: SystemClocks.monotonic + timeout, instance: ClientInstance(try SystemRandom.next()),
             certificates: certificates, credential: credential,
             loop: try ConnectionLoop(maxConnections: maxTargets))
-        for endpoint in endpoints { probe.dial(endpoint, isNamed: true) }
+        for endpoint in endpoints { probe.dialOnce(endpoint, .named) }
         while let end = probe.waitEnd, SystemClocks.monotonic < end {
-            try probe.loop.wait(until: end, into: &probe.events)
+            try probe.loop.wait(until: min(end, probe.nextRedial), into: &probe.events)
             for index in probe.events.indices { probe.handle(probe.events[index]) }
+            if SystemClocks.monotonic >= probe.nextRedial { probe.dial(endpoints[0], .named) }
             guard question.asksAllAddresses else { continue }
             probe.addresses = probe.loop.addresses(behind: endpoints.map(\.description))
             for address in probe.addresses.joined().compactMap({ Endpoint($0) }) {
-                probe.dial(address, isNamed: false)
+                probe.dialOnce(address, .addressOfName)
             }
         }
         return probe
@@ -135,8 +149,27 @@ package struct ClusterProbe: ~Copyable {
 
     /// Why no endpoint has answered, by the most telling failure.
     func error(areDefault: Bool = false) -> CommandError {
-        let silent = targets.filter { !$0.isDone }.map { EndpointFailure.silence(at: $0.endpoint.description) }
-        return CommandError(denial ?? Refusal(failures + silent, endpointCount: targets.count, areDefault: areDefault))
+        let asked = askedEndpoints
+        let silent = asked.filter { endpoint in !targets.contains { $0.endpoint == endpoint && $0.isDone } }
+        let all = failures + silent.map { EndpointFailure.silence(at: $0.description) }
+        return CommandError(denial ?? Refusal(all, endpointCount: asked.count, areDefault: areDefault))
+    }
+
+    /// The endpoints that were named or reported, each once.
+    private var askedEndpoints: [Endpoint] {
+        var asked: [Endpoint] = []
+        for target in targets where target.origin != .addressOfName && !asked.contains(target.endpoint) {
+            asked.append(target.endpoint)
+        }
+        return asked
+    }
+
+    /// When a silent lone endpoint is dialed again. It may be a load balancer, which then chooses another node.
+    private var nextRedial: MonotonicTime {
+        guard question == .statusOfMembers, let last = targets.last, targets.count < Self.maxDialsOfLoneEndpoint,
+            targets.allSatisfy({ $0.endpoint == last.endpoint && !$0.isDone })
+        else { return .never }
+        return last.dialedAt + Self.redialDelay
     }
 
     /// The ``error(areDefault:)``, if waiting cannot help: a setting is wrong, or nothing listens at the default
@@ -144,7 +177,7 @@ package struct ClusterProbe: ~Copyable {
     func mistake(areDefault: Bool = false) -> CommandError? {
         guard nodes.isEmpty, clusters.isEmpty else { return nil }
         let error = error(areDefault: areDefault)
-        let isAbsent = areDefault && failures.count { $0.cause == .notListening } == targets.count
+        let isAbsent = areDefault && failures.count { $0.cause == .notListening } == askedEndpoints.count
         return isAbsent || error.errorClass != .unavailable ? error : nil
     }
 
@@ -154,14 +187,16 @@ package struct ClusterProbe: ~Copyable {
         return nodes.isEmpty && clusters.isEmpty ? deadline : min(deadline, last)
     }
 
-    private mutating func dial(_ endpoint: Endpoint, isNamed: Bool) {
-        guard !targets.contains(where: { $0.endpoint == endpoint }),
-            let connection = loop.dial(endpoint, security: certificates?.nextConnection())
-        else { return }
+    private mutating func dialOnce(_ endpoint: Endpoint, _ origin: Origin) {
+        if !targets.contains(where: { $0.endpoint == endpoint }) { dial(endpoint, origin) }
+    }
+
+    private mutating func dial(_ endpoint: Endpoint, _ origin: Origin) {
+        guard let connection = loop.dial(endpoint, security: certificates?.nextConnection()) else { return }
         let now = SystemClocks.monotonic
         targets.append(
             Target(
-                endpoint: endpoint, isNamed: isNamed, connection: connection, dialedAt: now,
+                endpoint: endpoint, origin: origin, connection: connection, dialedAt: now,
                 answerDeadline: clusters.isEmpty ? now + Self.connectTimeout : targets[0].answerDeadline))
     }
 
@@ -204,8 +239,11 @@ package struct ClusterProbe: ~Copyable {
     }
 
     private mutating func fail(_ index: Int, _ failure: EndpointFailure) {
-        failures.append(EndpointFailure(failure.cause, at: targets[index].endpoint.description, failure.detail))
-        answers.recordFailure(at: targets[index].endpoint.description)
+        let address = targets[index].endpoint.description
+        if targets[index].origin != .addressOfName, !failures.contains(where: { $0.address == address }) {
+            failures.append(EndpointFailure(failure.cause, at: address, failure.detail))
+        }
+        answers.recordFailure(at: address)
         finish(index)
     }
 }
@@ -266,12 +304,12 @@ extension ClusterProbe {
                 finish(index)
                 record(status, from: targets[index])
             case .initialization(let responder, let response):
-                if targets[index].isNamed { initializeResponses.append(response) }
+                if targets[index].origin == .named { initializeResponses.append(response) }
                 initializeResponders.append(responder)
                 finish(index)
             case .refusal(let refusal):
                 if refusal.code == .denied { denial = refusal }
-                refusals.append(targets[index].endpoint)
+                if targets[index].origin != .addressOfName { refusals.append(targets[index].endpoint) }
                 fail(index, EndpointFailure(refusal.code == .notReady ? .notReady : .unconfirmed, refusal.reason))
             case .http: fail(index, .wrongPort())
             case .connectionError(let error): fail(index, EndpointFailure(error))
@@ -306,13 +344,14 @@ extension ClusterProbe {
         // A node may answer at several endpoints. The one that the caller named is kept.
         let known = nodes.firstIndex { $0.status.identity == status.identity && $0.status.cluster == status.cluster }
         if let known {
-            if target.isNamed { (nodes[known].endpoint, nodes[known].isNamed) = (target.endpoint, true) }
+            if target.origin == .named { nodes[known].endpoint = target.endpoint }
+            if target.origin != .reported { nodes[known].isNamed = true }
         } else {
-            nodes.append(FoundNode(endpoint: target.endpoint, isNamed: target.isNamed, status: status))
+            nodes.append(FoundNode(endpoint: target.endpoint, isNamed: target.origin != .reported, status: status))
         }
         guard question == .statusOfMembers else { return }
         for member in status.members {
-            if let endpoint = Endpoint(member.clientAddress) { dial(endpoint, isNamed: false) }
+            if let endpoint = Endpoint(member.clientAddress) { dialOnce(endpoint, .reported) }
         }
     }
 }

@@ -36,11 +36,12 @@ extension SocketDriver {
 
     private func perform(_ effect: ClientMultiplexer.Effect, _ now: MonotonicTime) {
         switch effect {
-        case .dial(let tag, let address, let node, let isShared):
-            loop.keepAddresses(of: configuration.settings.endpoints)
+        case .dial(let tag, let address, let occupied, let node, let isShared):
+            loop.prepareClientDials(of: configuration.settings.endpoints)
             let security = certificates?.nextConnection(to: node.map { ExpectedNode(id: $0) })
             guard let endpoint = Endpoint(address),
-                let connection = loop.dial(endpoint, limits: ClientLimits.connection, security: security)
+                let connection = loop.dial(
+                    endpoint, limits: ClientLimits.connection, security: security, avoiding: occupied)
             else { return clients.dialEnded(tag: tag, with: nil, now: now) }
             dials.append((tag, connection, isShared))
         case .cancelDial(let tag):
@@ -84,7 +85,9 @@ extension SocketDriver {
         let isExposed = hasSucceeded && dial.isShared && !loop.isPrivate(connection)
         if hasSucceeded { tlsFailure = isExposed ? .required : nil }
         if isExposed { loop.abort(connection) }
-        clients.dialEnded(tag: dial.tag, with: hasSucceeded && !isExposed ? connection : nil, now: now)
+        clients.dialEnded(
+            tag: dial.tag, with: hasSucceeded && !isExposed ? connection : nil,
+            resolved: loop.resolvedName(of: connection), now: now)
     }
 
     private static func receive(

@@ -190,21 +190,6 @@ final class ForwardingTests: XCTestCase {
         XCTAssertTrue(harness.core.isHeld(lease, at: harness.now))
     }
 
-    /// Only a new connection lets a load balancer choose another node. Overload passes, so it keeps the connection.
-    func testSingleAddressIsReconnectedWhenItsNodeIsNotReadyForAWatch() {
-        forEachCase([ErrorCode.notReady, .overloaded]) { (code: ErrorCode) in
-            var harness = ClientHarness(endpoints: ["balancer:7401"])
-            _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
-            harness.turn()
-            let accepted = harness.accept("balancer:7401")
-            let connection = try XCTUnwrap(accepted)
-            harness.welcome(connection, node: 1, leader: 2)
-            let requests = harness.takeRequests()
-            harness.refuse(try XCTUnwrap(requests.first { $0.operation == .watch }), Refusal(code))
-            XCTAssertEqual(harness.closed, (code == .notReady ? [connection] : []))
-        }
-    }
-
     /// Otherwise a later timeout would be reported as `not_ready`.
     func testNotReadyIsForgottenWhenANodeAcceptsTheClient() throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])
@@ -237,26 +222,5 @@ final class ForwardingTests: XCTestCase {
             }
         }
         assertContains((8...25), attempts, "attempts in ten seconds")
-    }
-
-    /// A load balancer may connect the client to a node that is isolated from the others.
-    func testSingleAddressIsReconnectedWhenItsNodeCannotServe() throws {
-        var harness = ClientHarness(endpoints: ["balancer:7401"])
-        _ = try harness.acquire(timeout: .seconds(20))
-        let accepted = harness.accept("balancer:7401")
-        let first = try XCTUnwrap(accepted)
-        harness.dials.removeAll()
-        harness.welcome(first, node: 1, leader: nil)
-        let end = harness.now + .seconds(2)
-        while harness.dials.isEmpty, harness.now < end {
-            for ping in harness.takePings() { harness.pong(ping, leader: nil) }
-            harness.run(.milliseconds(10))
-        }
-        XCTAssertEqual(harness.closed, [first])
-        let again = harness.accept("balancer:7401")
-        let second = try XCTUnwrap(again)
-        harness.welcome(second, node: 3, leader: 2)
-        _ = refuseDials(&harness, for: .milliseconds(100))
-        XCTAssertEqual(harness.takeRequests().map(\.connection), [second])
     }
 }

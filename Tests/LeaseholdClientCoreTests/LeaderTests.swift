@@ -254,8 +254,9 @@ final class LeaderTests: XCTestCase {
             harness.turn()
             harness.run(.milliseconds(5))
         }
-        XCTAssertGreaterThan(failed, 10)
-        XCTAssertLessThan(failed, 60)
+        // A lone endpoint is dialed as often as a list of three.
+        XCTAssertGreaterThan(failed, 3 * 10)
+        XCTAssertLessThan(failed, 3 * 30)
     }
 
     /// A lease of half a second would expire during a pause of one second.

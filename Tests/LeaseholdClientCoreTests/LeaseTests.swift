@@ -47,17 +47,17 @@ final class LeaseTests: XCTestCase {
         forEachCase([1, 2, 5, 15]) { (seconds: Int64) in
             let ttl = Nanoseconds.seconds(seconds)
             for seed in UInt64(0)..<5 {
-                var (harness, lease, _) = try holding(ttl: ttl, seed: seed)
-                let dials = harness.dials.count
-                while harness.dials.count == dials, harness.losses(of: lease).isEmpty { harness.run(.milliseconds(5)) }
-                let accepted = harness.accept("n1:7401")
-                let connection = try XCTUnwrap(accepted)
-                harness.requests.removeAll()
-                harness.welcome(connection, node: 1, leader: 1)
-                while harness.requests.isEmpty, harness.losses(of: lease).isEmpty { harness.run(.milliseconds(5)) }
-                let renewal = try XCTUnwrap(harness.requests.last)
-                harness.extend(renewal, tokens: [10], for: ttl)
-                XCTAssertEqual(renewal.connection, connection)
+                var (harness, lease, dead) = try holding(ttl: ttl, seed: seed)
+                harness.dials.removeAll()
+                // The first new connections count as duplicates, until the old one has failed to answer a ping.
+                while harness.requests.allSatisfy({ $0.connection == dead }), harness.losses(of: lease).isEmpty {
+                    harness.run(.milliseconds(5))
+                    guard let connection = harness.accept("n1:7401") else { continue }
+                    harness.dials.removeAll()
+                    harness.welcome(connection, node: 1, leader: 1)
+                }
+                harness.extend(try XCTUnwrap(harness.requests.last), tokens: [10], for: ttl)
+                XCTAssertEqual(harness.closed.count { $0 == dead }, 1)
                 assertEmpty(harness.losses(of: lease))
             }
         }

@@ -221,40 +221,9 @@ final class QuietClientTests: XCTestCase {
     }
 
     /// A node with a queue of handshakes needs longer than the first timeout.
-    func testDialTimeoutOfTheOnlyEndpointGrowsUpToATenthOfTheTTL() {
-        let cases: [(ttl: Int64?, expected: [Int64])] = [
-            (nil, [1_000, 2_000, 4_000, 4_000]), (15, [1_000, 1_500, 1_500, 1_500]),
-        ]
-        forEachCase(cases) { ttl, expected in
-            var harness = ClientHarness(endpoints: ["n1:7401"]) {
-                ($0.connectsEagerly, $0.callerTTL) = (true, ttl.map(Nanoseconds.seconds))
-            }
-            harness.turn()
-            for (round, milliseconds) in expected.enumerated() {
-                for _ in 0..<10 where harness.dials.count == round { harness.run(until: harness.core.deadline) }
-                harness.run(.milliseconds(milliseconds - 1))
-                XCTAssertEqual(harness.abandoned.count, round)
-                harness.run(.milliseconds(1))
-                XCTAssertEqual(harness.abandoned.count, round + 1)
-            }
-        }
-    }
-
-    func testDialsOfTheOnlyEndpointAreAtMostATenthOfTheTTLApart() {
-        var harness = ClientHarness(endpoints: ["n1:7401"]) {
-            ($0.connectsEagerly, $0.callerTTL) = (true, .seconds(15))
-        }
-        harness.turn()
-        for _ in 0..<20 {
-            let count = harness.dials.count
-            harness.run(.milliseconds(1_502))
-            XCTAssertGreaterThan(harness.dials.count, count)
-        }
-    }
-
-    func testDialTimeoutWithSeveralEndpointsGrowsUpToAQuarterOfTheTTL() {
+    func testDialTimeoutGrowsUpToAQuarterOfTheTTL() {
         var timing = DialTiming(ClientConfiguration(endpoints: ["n1:7401", "n2:7401"]))
-        for _ in 0..<8 { timing.recordTimeout(shortestTTL: .seconds(6), canHedge: true, endpointCount: 2) }
+        for _ in 0..<8 { timing.recordTimeout(shortestTTL: .seconds(6), endpointCount: 2) }
         XCTAssertEqual(timing.timeout, .milliseconds(1_500))
         XCTAssertEqual(timing.hedgeDelay, .milliseconds(600))
     }

@@ -43,7 +43,8 @@ final class RefusedSettingsTests: XCTestCase {
         forEachCase(cases) { code in
             var harness = makeHarness(["n1:7401"])
             _ = try harness.acquire()
-            for _ in 0..<3 {
+            // Each of the three lanes is refused three times.
+            for _ in 0..<9 {
                 let accepted = harness.accept("n1:7401")
                 var bytes: [UInt8] = []
                 ConnectionErrorMessage(code: code, message: "why").encodeFrame(into: &bytes)

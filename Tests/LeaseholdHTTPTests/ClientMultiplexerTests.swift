@@ -40,7 +40,7 @@ final class ClientMultiplexerTests: XCTestCase {
             now = now + delay
             clients.beginTurn(now: now)
             clients.run(now: now, hasPolled: hasPolled)
-            for case .dial(let tag, _, _, true) in clients.effects {
+            for case .dial(let tag, _, _, _, true) in clients.effects {
                 dialCount += 1
                 connection = ConnectionID(slot: dialCount, generation: 1)
                 clients.dialEnded(tag: tag, with: connection, now: now)
@@ -279,7 +279,7 @@ final class ClientMultiplexerTests: XCTestCase {
     }
 
     func testOnlyAFailedDialDoublesTheTimeout() {
-        var carrier = SharedConnection(address: "node:1", expectedNode: nil, mayChangeNodes: true)
+        var carrier = SharedConnection(address: "node:1", lane: 0, expectedNode: nil, mayChangeNodes: true)
         carrier.open(ConnectionID(slot: 0, generation: 1), to: NodeID(1))
         for seconds: Int64 in [1, 2, 2] {
             _ = carrier.markDisconnected(now: .zero)

@@ -36,24 +36,30 @@ final class AddressCacheTests: XCTestCase {
         XCTAssertNil(taken)
     }
 
-    func testFirstAddressFollowsEarlierAttempts() {
-        var names = AddressCache()
-        _ = names.beginLookup(Self.name)
-        XCTAssertEqual(names.firstAddressIndex(for: Self.name, count: 3), 0)
-        names.recordAttempt(Self.name, address: 0, succeeded: false)
-        XCTAssertEqual(names.firstAddressIndex(for: Self.name, count: 3), 1)
-        names.recordAttempt(Self.name, address: 1, succeeded: true)
-        XCTAssertEqual(names.firstAddressIndex(for: Self.name, count: 3), 1)
-        XCTAssertEqual(names.firstAddressIndex(for: Self.name, count: 1), 0)
+    private static func firstAddress(in names: AddressCache) throws -> String? {
+        let both = try ["10.0.0.1", "10.0.0.2"].map {
+            try XCTUnwrap(Endpoint.internet(host: $0, port: 7401).numericAddress)
+        }
+        return names.sort(both, of: name, avoiding: []).first?.text
     }
 
-    func testCacheSizeIsLimited() {
+    func testFirstAddressFollowsEarlierAttempts() throws {
+        var names = AddressCache()
+        _ = names.beginLookup(Self.name)
+        XCTAssertEqual(try Self.firstAddress(in: names), "10.0.0.1:7401")
+        names.recordDial(of: try Self.addresses()[0], for: Self.name)
+        XCTAssertEqual(try Self.firstAddress(in: names), "10.0.0.2:7401")
+        names.prefer(try Self.addresses()[0], for: Self.name)
+        XCTAssertEqual(try Self.firstAddress(in: names), "10.0.0.1:7401")
+    }
+
+    func testCacheSizeIsLimited() throws {
         var names = AddressCache()
         _ = names.beginLookup(Self.name)
         names.endLookup(Self.name)
-        names.recordAttempt(Self.name, address: 0, succeeded: false)
+        names.recordDial(of: try Self.addresses()[0], for: Self.name)
         for port in 0..<UInt16(256) { _ = names.beginLookup(.internet(host: "other", port: port)) }
-        XCTAssertEqual(names.firstAddressIndex(for: Self.name, count: 2), 0)
+        XCTAssertEqual(try Self.firstAddress(in: names), "10.0.0.1:7401")
         let startsLookupAgain = names.beginLookup(.internet(host: "other", port: 0))
         XCTAssertFalse(startsLookupAgain, "a running lookup must not be evicted")
     }

@@ -156,7 +156,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     private func performEffects() {
         for effect in clients.effects {
             switch effect {
-            case .dial(let tag, let address, _, _): world.dial(from: self, tag: tag, address: address)
+            case .dial(let tag, let address, _, _, _): world.dial(from: self, tag: tag, address: address)
             case .cancelDial(let tag): world.abandonDial(of: self, tag: tag)
             case .send(let id, let range): world.send(from: processIndex, id, Array(clients.outgoing[range]))
             case .close(let id): close(id)

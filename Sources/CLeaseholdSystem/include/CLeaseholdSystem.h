@@ -48,7 +48,7 @@ typedef struct {
     uint32_t length;
 } leasehold_address;
 
-enum { leasehold_addresses_max = 8 };
+enum { leasehold_addresses_max = 16 };
 
 // Converts a numeric host and a port to an address, without name resolution. Returns 0 or a negative error number.
 int32_t leasehold_address_numeric(const char *host, uint16_t port, leasehold_address *address);

@@ -228,14 +228,15 @@ package struct ClientLoop: ~Copyable {
         // The caller of a failed request may have replaced the files before it tries again.
         if cores[core].settingsRefusal != nil { certificates?.invalidate() }
         let node = cores[core].expectedNode(of: endpoint).map { ExpectedNode(id: $0) }
-        if environment == nil { loop.keepAddresses(of: cores[core].knownAddresses) }
+        if environment == nil { loop.prepareClientDials(of: cores[core].knownAddresses) }
         let dialed: ConnectionID? =
             if let environment {
                 environment.environment.dial(address)
             } else {
                 Endpoint(address).flatMap { endpoint in
                     loop.dial(
-                        endpoint, limits: ClientLimits.connection, security: certificates?.nextConnection(to: node))
+                        endpoint, limits: ClientLimits.connection, security: certificates?.nextConnection(to: node),
+                        avoiding: cores[core].occupiedAddresses)
                 }
             }
         guard let connection = dialed else { return cores[core].dialFailed(endpoint, now: now) }
@@ -270,7 +271,8 @@ package struct ClientLoop: ~Copyable {
                 loop.abort(connection)
                 return cores[owner.core].dialFailed(owner.endpoint, EndpointFailure(.tls(.required)), now: now)
             }
-            cores[owner.core].connected(owner.endpoint, connection, proof: proof, now: now)
+            cores[owner.core].connected(
+                owner.endpoint, connection, resolved: loop.resolvedName(of: connection), proof: proof, now: now)
         case .dialFailed(let connection, let failure):
 
             guard let owner = owner(of: connection) else { return }

@@ -212,6 +212,9 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case noticesInOneTurn = "notices-in-one-turn"
     case everyClientDialsLeader = "every-client-dials-leader"
     case dialTimeoutFixed = "dial-timeout-fixed"
+    case loneEndpointHasOneConnection = "lone-endpoint-has-one-connection"
+    case nameKeepsItsAddress = "name-keeps-its-address"
+    case stopMarginIgnored = "stop-margin-ignored"
 
     // MARK: Commands under a lease
     case graceAfterDeadline = "grace-after-deadline"

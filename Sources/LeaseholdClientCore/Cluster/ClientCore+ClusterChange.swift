@@ -22,12 +22,19 @@ extension ClientCore {
         if cluster.id != chosen { moveToCluster(chosen, of: nil) }
     }
 
+    /// Records which cluster the node behind an endpoint belongs to.
+    mutating func recordCluster(of welcome: ServerHello, at index: Int) {
+        let isServing = welcome.cluster == cluster.id && welcome.leader.node != nil
+        connections.recordCluster(of: index, isServing: isServing, now: context.now)
+        clusterReports.record(welcome.cluster, at: connections.endpoints[index], now: context.now)
+    }
+
     /// Records that a node belongs to another cluster, and moves there if nothing ties the client to its own.
     /// - Returns: Whether the client has moved.
     mutating func changeCluster(after welcome: ServerHello, from index: Int) -> Bool {
         let other = welcome.cluster
         assert(other != cluster.id && other != .uninitialized, "the node must belong to another cluster")
-        connections.recordCluster(other, of: index, isOwn: false, now: context.now)
+        recordCluster(of: welcome, at: index)
         let isPinned = pinnedCluster != nil
         let hasLeader = welcome.leader.node != nil
         guard !isPinned, hasLeader else { return false }
@@ -59,7 +66,8 @@ extension ClientCore {
         // that cluster only has an outage, the move does no harm: the survey must still pass before an acquire.
         let isUndecided = survey.obstacle != nil
         // One wrong address must not attract the client during an outage. After a reinstall, most endpoints agree.
-        let isReinstall = connections.isReportedByMajority(welcome.cluster, since: since)
+        let isReinstall = clusterReports.isReportedByMajority(
+            welcome.cluster, of: configuration.endpoints, since: since)
         return isSuccessor || isUndecided || isReinstall
     }
 

@@ -107,7 +107,8 @@ struct ClusterSurvey: Sendable {
         assert(!hasPassed, "a survey that has passed is never repeated")
         guard round == nil, context.now >= nextRoundAt else { return }
         // An empty node calls itself node 0.
-        let connected = pool.endpoints.filter { $0.openConnection != nil && $0.node != NodeID(0) }.map(\.address)
+        let connected = pool.endpoints.filter { $0.openConnection != nil && $0.node != NodeID(0) }
+            .map { addresses.joined().contains($0.reachedAddress) ? $0.reachedAddress : $0.address }
         var new = Round(endsAt: context.now + Self.maxSilence)
         for address in connected + (context.now < vouched.until ? vouched.addresses : [])
         where !new.asked.contains(address) {

@@ -9,9 +9,11 @@ extension ClientCore {
     }
 
     /// Reports that a dial has succeeded. If the client no longer needs the connection, it closes it.
+    /// - Parameter resolved: Where the dial has led, if the address is a name.
     /// - Parameter proof: How the client authenticates. Nil: by its certificate, if it has one.
     package mutating func connected(
-        _ endpoint: EndpointID, _ connection: ConnectionID, proof: IdentityProof? = nil, now: MonotonicTime
+        _ endpoint: EndpointID, _ connection: ConnectionID, resolved: ResolvedName? = nil,
+        proof: IdentityProof? = nil, now: MonotonicTime
     ) {
         advance(to: now)
         if survey.isDialing(endpoint) {
@@ -22,7 +24,7 @@ extension ClientCore {
             return
         }
         connections.beginHandshake(
-            index, over: connection, cluster: cluster.id, proof: proof, &context)
+            index, over: connection, resolved: resolved, cluster: cluster.id, proof: proof, &context)
     }
 
     /// Reports that a dial has failed.
@@ -163,7 +165,7 @@ extension ClientCore {
             if endpoint.ping == nil {
                 connections.dialTiming.recordTimeout(
                     shortestTTL: leases.shortestTTL ?? configuration.callerTTL,
-                    canHedge: connections.canHedge, endpointCount: connections.endpoints.count)
+                    endpointCount: connections.endpoints.count)
             }
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout, .silence())
@@ -211,8 +213,7 @@ extension ClientCore {
 
     private mutating func searchForLeader() {
         for index in connections.endpoints.indices where context.now >= connections.endpoints[index].reconnectAt {
-            connections.recordReconnection(index, &context)
-            disconnect(index, at: context.now)
+            if connections.beginReconnection(index, &context) { disconnect(index, at: context.now) }
         }
         connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
         connections.dialNext(&context)

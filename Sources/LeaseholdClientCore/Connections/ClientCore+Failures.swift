@@ -4,16 +4,30 @@ package import LeaseholdWire
 /// What has kept the client from the leader since the last outcome of a command.
 extension ClientCore {
     /// The most telling failure. Of equal ones, the newest.
-    package var lastFailure: EndpointFailure? { failures.reversed().max { $0.cause.rank < $1.cause.rank } }
+    package var lastFailure: EndpointFailure? {
+        failures.lazy.map(\.failure).reversed().max { $0.cause.rank < $1.cause.rank }
+    }
 
     /// Why no node serves the client.
     package var unreachableReason: Refusal {
-        // A short timeout can end before that of the dial.
-        let dialed = connections.endpoints.filter { endpoint in
-            endpoint.connectingSince != nil && !failures.contains { $0.address == endpoint.address }
+        // The lanes of a lone endpoint often fail alike.
+        var distinct: [EndpointFailure] = []
+        for (_, failure) in failures
+        where !distinct.contains(where: { $0.address == failure.address && $0.detail == failure.detail }) {
+            distinct.append(failure)
+        }
+        var withoutFailure: [String] = []
+        for endpoint in connections.endpoints where !distinct.contains(where: { $0.address == endpoint.address }) {
+            if endpoint.connectingSince != nil {
+                // A short timeout can end before that of the dial.
+                distinct.append(.silence(at: endpoint.address))
+                withoutFailure.removeAll { $0 == endpoint.address }
+            } else if !withoutFailure.contains(endpoint.address) {
+                withoutFailure.append(endpoint.address)
+            }
         }
         return Refusal(
-            failures + dialed.map { .silence(at: $0.address) }, endpointCount: connections.endpoints.count,
+            distinct, endpointCount: distinct.count + withoutFailure.count,
             areDefault: configuration.hasDefaultEndpoints && !refusals.wasAccepted)
     }
 
@@ -21,12 +35,17 @@ extension ClientCore {
     package var settingsRefusal: Refusal? { refusals.isUnanimous ? unreachableReason : nil }
 
     /// The failure at a node that refuses the client's identity.
-    package var identityRefusal: EndpointFailure? { failures.first { $0.cause == .unauthenticated } }
+    package var identityRefusal: EndpointFailure? { failures.first { $0.failure.cause == .unauthenticated }?.failure }
 
     /// Why the cluster cannot serve, if a node has said that, and no other one leads to a leader.
     package var outage: Refusal? {
-        guard connections.leader == nil, failures.count >= connections.endpoints.count else { return nil }
-        return failures.contains { $0.cause == .noQuorum } || lastFailure?.cause == .notReady ? unreachableReason : nil
+        guard connections.leader == nil else { return nil }
+        let hasTriedAll = connections.endpoints.indices.allSatisfy { index in
+            let isPausedLane = connections.isFurtherLane(index) && context.now < connections.nextDialTime(index)
+            return failure(at: index) != nil || isPausedLane
+        }
+        let isReported = failures.contains { $0.failure.cause == .noQuorum } || lastFailure?.cause == .notReady
+        return hasTriedAll && isReported ? unreachableReason : nil
     }
 
     /// Replaces the failure of an endpoint. The answer of a node counts until that node becomes unreachable.
@@ -37,9 +56,8 @@ extension ClientCore {
         if let earlier, failure.cause == .unconfirmed, earlier.cause.rank > failure.cause.rank { return }
         // A discovered endpoint may have been replaced.
         let endpoints = connections.endpoints
-        failures.removeAll { old in old.address == failure.address || !endpoints.contains { $0.address == old.address }
-        }
-        failures.append(failure)
+        failures.removeAll { $0.endpoint == endpoint || $0.failure.address != endpoints[$0.endpoint].address }
+        failures.append((endpoint, failure))
     }
 
     /// Updates the failure of an endpoint after its node has said whether it knows a leader.
@@ -52,13 +70,14 @@ extension ClientCore {
             return record(EndpointFailure(.noLeader, "the node knows no leader"), at: endpoint)
         }
         guard let earlier = failure(at: endpoint), earlier.cause != .unconfirmed else { return }
-        failures.removeAll { $0.address == earlier.address }
+        failures.removeAll { $0.endpoint == endpoint }
         // A leader that commits nothing still answers pings.
         if earlier.isRequestTimeout { record(.requestTimeout(isNodeSilent: false), at: endpoint) }
     }
 
     func failure(at endpoint: Int) -> EndpointFailure? {
-        failures.first { $0.address == connections.endpoints[endpoint].address }
+        failures.first { $0.endpoint == endpoint && $0.failure.address == connections.endpoints[endpoint].address }?
+            .failure
     }
 
     /// Completes the requests that only wait for a leader, if a node has just reported an ``outage``.

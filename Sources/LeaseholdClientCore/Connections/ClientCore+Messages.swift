@@ -79,14 +79,22 @@ extension ClientCore {
         }
         cluster.adopt(welcome.cluster)
         if welcome.cluster == cluster.id {
-            connections.recordCluster(cluster.id, of: index, isOwn: true, now: context.now)
+            recordCluster(of: welcome, at: index)
         } else if welcome.cluster != .uninitialized, !changeCluster(after: welcome, from: index) {
             disconnect(index, at: context.now, EndpointFailure(.otherCluster, "the node belongs to another cluster"))
-            connections.recordCluster(welcome.cluster, of: index, isOwn: false, now: context.now)
             return
         }
         survey.record(welcome, now: context.now)
+        if let original = connections.existingConnection(to: welcome.node), !requests.isPinned(index) {
+            guard connections.isDead(original, now: context.now) else {
+                connections.closeDuplicate(index, of: original, shortestTTL: leases.shortestTTL, &context)
+                return watches.handleDisconnection(of: index, at: context.now)
+            }
+            disconnect(original, at: context.now)
+        }
         connections.open(index, connection, welcome, now: context.now)
+        // The failures of earlier dials of the same address are over.
+        failures.removeAll { connections.isFurtherLane($0.endpoint) }
         refusals.recordAcceptance(by: index)
         warning = nil
         cluster.apply(welcome)

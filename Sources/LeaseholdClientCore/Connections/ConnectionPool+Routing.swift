@@ -23,6 +23,11 @@ extension ConnectionPool {
         return nil
     }
 
+    /// Whether an endpoint is connected, and has answered since the last timeout.
+    func isResponsive(_ index: Int) -> Bool {
+        endpoints[index].openConnection != nil && endpoints[index].lastAnsweredAt > lastTimeoutAt
+    }
+
     /// Whether a node can forward requests to the leader, as far as this client knows.
     func canForward(_ index: Int, now: MonotonicTime) -> Bool {
         endpoints[index].knowsLeader && isResponsive(index)
@@ -43,31 +48,39 @@ extension ConnectionPool {
     /// Whether the address may belong to a load balancer, so that the next connection may reach another node. True for
     /// a configured address that has reached different nodes before, or that is the only one.
     func mayReachAnotherNode(_ index: Int) -> Bool {
-        !endpoints[index].isDiscovered && (configuration.endpoints.count == 1 || endpoints[index].hasChangedNodes)
+        !endpoints[index].isDiscovered && (hasLoneEndpoint || endpoints[index].hasChangedNodes)
     }
 
-    /// Whether another endpoint can be dialed while a dial hangs. Discovered addresses do not count: they may be
-    /// unreachable for a client of a load balancer.
-    var canHedge: Bool { configuration.endpoints.count > 1 }
+    /// Whether every address is connected, or was tried since a time.
+    func wereAllTried(since time: MonotonicTime) -> Bool {
+        let tried = endpoints.filter { $0.openConnection != nil || $0.triedAt.map { $0 >= time } == true }.map(
+            \.address)
+        return endpoints.allSatisfy { tried.contains($0.address) }
+    }
 
-    /// The least time between two dials or pings of a client with ``patience``.
-    var patientPause: Nanoseconds { Swift.min(patience, dialTiming.longestTimeout) / 2 }
+    /// The search for a node dials the endpoint with the lowest rank first. An address that has failed less often is faster.
+    /// A discovered address may be out of reach for the client of a load balancer.
+    func dialRank(_ index: Int) -> (Int, Int) { (endpoints[index].dialFailures, endpoints[index].isDiscovered ? 1 : 0) }
+
+    /// The least time between two dials or pings of a client with ``patience``. It leaves time for further dials before
+    /// the deadline of a renewal.
+    var patientPause: Nanoseconds { Swift.min(patience, renewalTimeout, dialTiming.longestTimeout) / 2 }
 
     /// How long a dial may take before the next endpoint is dialed too.
     var hedgeDelay: Nanoseconds { Swift.max(dialTiming.hedgeDelay, patientPause) }
 
     /// When the dial, the handshake or the ping of an endpoint times out, if one is pending.
     ///
-    /// A slow node may be about to answer. So a client with ``patience`` keeps the connection longer, if it can try
+    /// A slow node may be about to answer. So a client with ``patience`` keeps the connection longer, and tries
     /// other nodes meanwhile.
     func timeout(of endpoint: Endpoint) -> MonotonicTime? {
-        let shortest = canHedge ? patience * 3 / 2 : .zero
+        let shortest = patience * 3 / 2
         switch endpoint.state {
         case .idle: return nil
         case .dialing(let since):
             return since + Swift.max(endpoint.dialTimeout, Swift.min(shortest, dialTiming.longestTimeout))
         case .handshaking(_, let since):
-            return since + Swift.max(endpoint.dialTimeout, canHedge ? patience * 5 / 2 : .zero)
+            return since + Swift.max(endpoint.dialTimeout, patience * 5 / 2)
         case .open: return endpoint.ping.map { Swift.max($0.expiresAt, $0.sentAt + shortest) }
         }
     }
@@ -75,10 +88,24 @@ extension ConnectionPool {
     /// Until when no other node is dialed, because a recent dial may still succeed. Nil if there is no such dial.
     func hedgeEnd(now: MonotonicTime) -> MonotonicTime? {
         var end = now
-        for endpoint in endpoints {
-            if let since = endpoint.connectingSince { end = Swift.max(end, since + hedgeDelay) }
-        }
+        for index in endpoints.indices { end = Swift.max(end, hedgeEnd(of: index) ?? now) }
         return end > now ? end : nil
+    }
+
+    /// Until when the dial of an endpoint is the only one. Nil if the endpoint is not being dialed.
+    private func hedgeEnd(of index: Int) -> MonotonicTime? {
+        // A client that is merely far from its lone endpoint must not end up with several connections to it.
+        let delay = isLane(index) ? Swift.max(hedgeDelay, configuration.dialTimeout / 2) : hedgeDelay
+        return endpoints[index].connectingSince.map { $0 + delay }
+    }
+
+    /// Returns the endpoint of a dial that is still wanted.
+    func dialingEndpoint(_ id: EndpointID) -> Int? {
+        let index = Int(id.slot)
+        guard index < endpoints.count, endpoints[index].dialGeneration == id.dial,
+            case .dialing = endpoints[index].state
+        else { return nil }
+        return index
     }
 
     /// When the direct path to the leader is tried again.
@@ -110,10 +137,11 @@ extension ConnectionPool {
         let isConnecting = hedgeEnd(now: now) != nil
         // While a recent dial of the leader may still succeed, no other node is asked.
         let awaitsLeader = leader.flatMap { endpoints[$0].connectingSince }.map { now - $0 < hedgeDelay } ?? false
-        for endpoint in endpoints {
+        for (index, endpoint) in endpoints.enumerated() {
             if isSearching, let since = endpoint.connectingSince, since + hedgeDelay > now {
                 deadline = Swift.min(deadline, since + hedgeDelay)
             }
+            if isSearching, let end = hedgeEnd(of: index), end > now { deadline = Swift.min(deadline, end) }
             if isForwarding { continue }
             if isSearching {
                 if hasReadyRequests, endpoint.knowsLeader, endpoint.forwardingPausedUntil > now {
@@ -122,7 +150,7 @@ extension ConnectionPool {
                 if awaitsLeader { continue }
                 deadline = Swift.min(deadline, Swift.max(endpoint.reconnectAt, soonest))
                 if endpoint.isIdle, !isConnecting {
-                    deadline = Swift.min(deadline, Swift.max(endpoint.nextDialAt, soonest))
+                    deadline = Swift.min(deadline, Swift.max(nextDialTime(index), soonest))
                 }
                 if endpoint.openConnection != nil, endpoint.ping == nil {
                     deadline = Swift.min(deadline, Swift.max(endpoint.nextPingAt, soonest))

@@ -12,19 +12,18 @@ import LeaseholdWire
 /// stays unknown.
 ///
 /// One address may lead to another node with each connection, for example behind a load balancer. If the connected node
-/// can neither serve nor forward requests, another connection may reach one that can.
+/// can neither serve nor forward requests, another connection may reach one that can. `ConnectionPool+LoneEndpoint.swift`
+/// has the rules for a client with only one address.
 struct ConnectionPool: Sendable {
     /// After a forwarded request timed out, its follower is not used for this time.
     private static let pauseAfterTimeout = Nanoseconds.seconds(1)
-    /// How long a connected node may be useless before the client reconnects to its address.
-    private static let reconnectDelay = Nanoseconds.seconds(1)
-    /// That time grows with each reconnection in a row, up to this factor.
-    private static let maxReconnectDelayFactor = 15
     /// The shortest time between two dials of spare connections. Nobody waits for them.
     private static let spareDialInterval = Nanoseconds.seconds(2)
     /// A leader of an older term is tried after this many such reports in a row: a rollback lowers the term.
     private static let maxStaleReports = 20
     private static let maxRecordedChanges = 64
+    /// A lone endpoint has a lane for each node that its name stands for, and at least as many as the usual list.
+    private static let minLaneCount = 3
 
     let configuration: ClientConfiguration
     /// The instance for the next hello.
@@ -41,7 +40,7 @@ struct ConnectionPool: Sendable {
     private(set) var reportedNode: NodeID?
 
     /// When an attempt last timed out. Nodes that have not answered since may be unreachable too.
-    private var lastTimeoutAt = MonotonicTime.zero
+    private(set) var lastTimeoutAt = MonotonicTime.zero
     /// Reports that named no usable leader, in a row.
     private var searchFailures = 0
     private var staleReports = 0
@@ -59,6 +58,8 @@ struct ConnectionPool: Sendable {
     var demand: LeaderDemand
     /// How long the client can wait for a slow node: while it only renews, or has long waited for a lease. Otherwise zero.
     var patience = Nanoseconds.zero
+    /// How long the newest renewal may be silent. That time shrinks as the deadline of its leases nears.
+    var renewalTimeout = Nanoseconds.max
     /// Whether the client needs no connection until its next renewal. That spreads the dials after a node has failed.
     var connectsOnDemand = false
     /// The endpoint that was the first to answer the last renewal of managed leases.
@@ -69,11 +70,23 @@ struct ConnectionPool: Sendable {
         endpoints = configuration.endpoints.prefix(ClientLimits.endpoints).map {
             Endpoint(address: $0, isDiscovered: false)
         }
-        if !endpoints.isEmpty, !configuration.beginsAtFirstEndpoint {
+        if endpoints.count > 1, !configuration.beginsAtFirstEndpoint {
             searchCursor = random.integer(in: 0...endpoints.count - 1)
         }
         dialTiming = DialTiming(configuration)
         demand = LeaderDemand(prefersLeader: configuration.prefersLeader, &random)
+        addLanes(upTo: Self.minLaneCount)
+    }
+
+    /// Lists a lone endpoint so many times, as far as there is room.
+    private mutating func addLanes(upTo count: Int) {
+        #if PLANTED_BUGS
+        if planted(.loneEndpointHasOneConnection) { return }
+        #endif
+        while hasLoneEndpoint, endpoints.indices.count(where: isLane) < count, endpoints.count < ClientLimits.endpoints
+        {
+            endpoints.append(Endpoint(address: endpoints[0].address, isDiscovered: false))
+        }
     }
 
     /// Returns the endpoint at an address, and adds it if there is room.
@@ -112,20 +125,14 @@ struct ConnectionPool: Sendable {
         EndpointID(slot: UInt32(index), dial: endpoints[index].dialGeneration)
     }
 
-    /// Returns the endpoint of a dial that is still wanted.
-    func dialingEndpoint(_ id: EndpointID) -> Int? {
-        let index = Int(id.slot)
-        guard index < endpoints.count, endpoints[index].dialGeneration == id.dial,
-            case .dialing = endpoints[index].state
-        else { return nil }
-        return index
-    }
-
     /// Sends the hello over a new connection.
     mutating func beginHandshake(
-        _ index: Int, over connection: ConnectionID, cluster: ClusterID, proof: IdentityProof? = nil,
-        _ context: inout ClientContext
+        _ index: Int, over connection: ConnectionID, resolved: ResolvedName? = nil, cluster: ClusterID,
+        proof: IdentityProof? = nil, _ context: inout ClientContext
     ) {
+        if isLane(index), let resolved { addLanes(upTo: ResolvedName.nodeCount(of: resolved.addresses)) }
+        endpoints[index].resolvedName = resolved
+        endpoints[index].aliases = []
         endpoints[index].state = .handshaking(connection, since: context.now)
         (endpoints[index].watchBytesReceived, endpoints[index].watchBytesAcknowledged) = (0, 0)
         let start = context.outgoing.count
@@ -145,7 +152,30 @@ struct ConnectionPool: Sendable {
         endpoints[index].identity = welcome.identity
         (endpoints[index].forwardingPausedUntil, endpoints[index].forwardingFailures) = (.zero, 0)
         endpoints[index].nextPingAt = now
+    }
 
+    /// Closes a connection in its handshake, because the client already has one to the same node.
+    mutating func closeDuplicate(
+        _ index: Int, of original: Int, shortestTTL: Nanoseconds?, _ context: inout ClientContext
+    ) {
+        context.marks.hit(.duplicateConnectionClosed)
+        close(index, &context)
+        endpoints[index].state = .idle
+        endpoints[index].node = endpoints[original].node
+        endpoints[index].lastSendEffect = -1
+        // The client has dialed because of a failure, which may lie in the original connection.
+        if endpoints[original].ping == nil { ping(original, shortestTTL: shortestTTL, &context) }
+        let address = endpoints[index].reachedAddress
+        let isNewAlias = address != endpoints[original].reachedAddress && !endpoints[original].aliases.contains(address)
+        if isNewAlias, endpoints[original].aliases.count < AddressRotation.maxAddresses {
+            // The next dial avoids this address, so it needs no pause.
+            return endpoints[original].aliases.append(address)
+        }
+        let nextDialAt = context.now + reconnectDelay(index, shortestTTL: shortestTTL, &context.random)
+        for other in endpoints.indices where other == index || isFurtherLane(other) {
+            endpoints[other].nextDialAt = nextDialAt
+            endpoints[other].reconnectCount += 1
+        }
     }
 
     /// Tells the driver to close the connection, or to cancel the dial. ``markDisconnected(_:at:shortestTTL:_:)``
@@ -176,8 +206,6 @@ struct ConnectionPool: Sendable {
         _ index: Int, at time: MonotonicTime, shortestTTL: Nanoseconds?, _ context: inout ClientContext
     ) {
         let wasOpen = endpoints[index].openConnection != nil
-        // Without another endpoint, nothing was tried during a failed dial. So its time counts as backoff.
-        let backoffStart = canHedge ? time : endpoints[index].connectingSince ?? time
         recordChange(wasOpen ? .closed : .failed, of: index)
         spareDialAt = nil
         if wasOpen {
@@ -188,7 +216,7 @@ struct ConnectionPool: Sendable {
         endpoints[index].state = .idle
         (endpoints[index].knowsLeader, endpoints[index].reconnectAt) = (false, .never)
         if !wasOpen {
-            endpoints[index].clusterReport = .unreachable(at: context.now)
+            endpoints[index].triedAt = context.now
             // Another node may have taken over a configured address. The client must be able to start there again.
             if !endpoints[index].isDiscovered { endpoints[index].expectedNode = nil }
         }
@@ -201,7 +229,7 @@ struct ConnectionPool: Sendable {
         // A dial must not wait for longer than the retry of a renewal.
         if let ttl = shortestTTL ?? configuration.callerTTL { backoff.longest = Swift.min(backoff.longest, ttl / 10) }
         let delay = backoff.delay(afterFailures: endpoints[index].dialFailures, &context.random)
-        endpoints[index].nextDialAt = Swift.max(time, backoffStart + delay)
+        endpoints[index].nextDialAt = time + delay
         if leader == index || reportedLeader == index { recordDirectPathFailure(index, at: time, &context) }
         guard leader == index else { return }
         leader = nil
@@ -331,11 +359,6 @@ struct ConnectionPool: Sendable {
         for index in endpoints.indices { endpoints[index].nextPingAt = Swift.min(endpoints[index].nextPingAt, now) }
     }
 
-    /// Whether an endpoint is connected, and has answered since the last timeout.
-    func isResponsive(_ index: Int) -> Bool {
-        endpoints[index].openConnection != nil && endpoints[index].lastAnsweredAt > lastTimeoutAt
-    }
-
     // MARK: Leader
 
     /// What a report about the leader changes for the client.
@@ -424,9 +447,8 @@ struct ConnectionPool: Sendable {
         var next: Int?
         for step in endpoints.indices {
             let index = (searchCursor + step) % endpoints.count
-            guard endpoints[index].isIdle, context.now >= endpoints[index].nextDialAt else { continue }
-            // An address that has failed less often is faster.
-            if let next, endpoints[next].dialFailures <= endpoints[index].dialFailures { continue }
+            guard endpoints[index].isIdle, context.now >= nextDialTime(index) else { continue }
+            if let next, dialRank(next) <= dialRank(index) { continue }
             next = index
         }
         guard let next else { return }
@@ -443,7 +465,7 @@ struct ConnectionPool: Sendable {
         for step in endpoints.indices {
             let index = (searchCursor + step) % endpoints.count
             // A node can have several addresses.
-            guard endpoints[index].node != endpoints[current].node else { continue }
+            guard endpoints[index].node != endpoints[current].node, !isFurtherLane(index) else { continue }
             guard endpoints[index].isIdle else { return nil }
             // The end of a connection alone does not count. Otherwise a node would get no clients after its restart.
             if let next, Swift.max(endpoints[next].dialFailures, 1) <= Swift.max(endpoints[index].dialFailures, 1) {
@@ -511,10 +533,7 @@ struct ConnectionPool: Sendable {
         guard endpoints[index].node != nil, endpoints[index].reconnectAt == .never,
             mayReachAnotherNode(index)
         else { return }
-        let ttl = shortestTTL() ?? .seconds(60)
-        let factor = 1 + Swift.min(endpoints[index].reconnectCount, Self.maxReconnectDelayFactor)
-        let delay = Swift.max(Swift.min(Self.reconnectDelay, ttl / 4), .milliseconds(250)) * Int64(factor)
-        endpoints[index].reconnectAt = context.now + delay / 2 + context.random.duration(in: .zero...(delay / 2))
+        endpoints[index].reconnectAt = context.now + reconnectDelay(index, shortestTTL: shortestTTL(), &context.random)
     }
 
     /// Records that a node served or forwarded a request.
@@ -524,44 +543,47 @@ struct ConnectionPool: Sendable {
         (endpoints[index].reconnectAt, endpoints[index].reconnectCount) = (.never, 0)
         endpoints[index].forwardingFailures = 0
         endpoints[index].refusesRenewals = false
+        guard isLane(index) else { return }
+        // The address works. At the next silence, any lane may be dialed at once.
+        for lane in endpoints.indices where isLane(lane) {
+            endpoints[lane].dialFailures = 0
+            endpoints[lane].reconnectCount = 0
+            endpoints[lane].nextDialAt = .zero
+        }
     }
 
     mutating func recordRefusedRenewal(at index: Int) { endpoints[index].refusesRenewals = true }
 
-    /// Counts a reconnection that is due. The caller closes the connection.
-    mutating func recordReconnection(_ index: Int, _ context: inout ClientContext) {
+    /// Handles a reconnection that is due.
+    /// - Returns: Whether the caller closes the connection.
+    mutating func beginReconnection(_ index: Int, _ context: inout ClientContext) -> Bool {
+        endpoints[index].reconnectAt = .never
+        guard needsReplacement(index) else { return false }
         context.marks.hit(.reconnectedElsewhere)
-        endpoints[index].reconnectCount += 1
+        // Lanes share the pause. Otherwise each of them would cause handshakes for as long as an outage lasts.
+        for other in endpoints.indices where other == index || isLane(other) {
+            endpoints[other].reconnectAt = .never
+            endpoints[other].reconnectCount += 1
+        }
+        return true
     }
 
     // MARK: Clusters
 
-    /// Whether every endpoint is connected, or was tried since a time.
-    func wereAllTried(since time: MonotonicTime) -> Bool {
-        endpoints.allSatisfy { endpoint in
-            switch endpoint.clusterReport {
-            case .unknown: false
-            case .unreachable(let at), .reported(_, let at): at >= time || endpoint.openConnection != nil
-            }
-        }
-    }
-
-    /// Whether most of the configured endpoints have reported a cluster since a time.
-    func isReportedByMajority(_ cluster: ClusterID, since time: MonotonicTime) -> Bool {
-        let configured = endpoints.filter { !$0.isDiscovered }
-        return configured.count / 2
-            < configured.count { if case .reported(cluster, let at) = $0.clusterReport { at >= time } else { false } }
-    }
-
-    /// Records which cluster a node belongs to.
-    mutating func recordCluster(_ cluster: ClusterID, of index: Int, isOwn: Bool, now: MonotonicTime) {
-        endpoints[index].clusterReport = .reported(cluster, at: now)
-        if isOwn { endpoints[index].omitsClusterInHello = false }
+    /// Records that a node has named its cluster.
+    /// - Parameter isServing: Whether that is the client's cluster, and the node knows a leader.
+    mutating func recordCluster(of index: Int, isServing: Bool, now: MonotonicTime) {
+        endpoints[index].triedAt = now
+        if isServing { endpoints[index].omitsClusterInHello = false }
     }
 
     /// Lets the next hello ask for the node's cluster instead of naming one.
     mutating func askForCluster(_ index: Int) {
-        (endpoints[index].clusterReport, endpoints[index].omitsClusterInHello) = (.unknown, true)
+        endpoints[index].triedAt = nil
+        // Any lane may be the next to reach this node.
+        for other in endpoints.indices where other == index || isLane(other) {
+            endpoints[other].omitsClusterInHello = true
+        }
     }
 
     /// Forgets everything that was reported about another cluster.
@@ -573,7 +595,7 @@ struct ConnectionPool: Sendable {
                 nil, false, false
             )
             (endpoints[index].knowsLeader, endpoints[index].expectedNode) = (false, nil)
-            if index != current { endpoints[index].clusterReport = .unknown }
+            if index != current { endpoints[index].triedAt = nil }
         }
     }
 

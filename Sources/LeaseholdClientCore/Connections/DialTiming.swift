@@ -30,14 +30,13 @@ struct DialTiming: Sendable {
 
     /// - Parameters:
     ///   - shortestTTL: The next dial begins within a tenth of it, and a dial takes a quarter at most.
-    ///   - canHedge: Whether another endpoint can be dialed meanwhile. Otherwise the next dial waits for the timeout.
     ///   - endpointCount: The known endpoints, also the discovered ones.
-    mutating func recordTimeout(shortestTTL: Nanoseconds?, canHedge: Bool, endpointCount: Int) {
+    mutating func recordTimeout(shortestTTL: Nanoseconds?, endpointCount: Int) {
         #if PLANTED_BUGS
         if planted(.dialTimeoutFixed) { return }
         #endif
         let ttl = shortestTTL ?? .max
-        let longest = Swift.min(longestTimeout, ttl / (canHedge ? 4 : 10))
+        let longest = Swift.min(longestTimeout, ttl / 4)
         timeout = Swift.max(initial.timeout, Swift.min(timeout * 2, longest))
         // The last endpoint is dialed before the first dial times out. Otherwise silent nodes would take turns, and
         // keep the client from a healthy one.

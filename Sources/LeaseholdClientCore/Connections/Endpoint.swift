@@ -6,7 +6,7 @@ package struct EndpointID: Hashable, Sendable {
     let dial: UInt32
 }
 
-/// An address of the cluster, the connection to it, and what is known of the node behind it.
+/// An address of the cluster, one connection to it, and what is known of the node behind that connection.
 struct Endpoint: Sendable {
     enum ConnectionState {
         case idle
@@ -14,14 +14,6 @@ struct Endpoint: Sendable {
         /// The hello was sent, and the welcome has not arrived.
         case handshaking(ConnectionID, since: MonotonicTime)
         case open(ConnectionID)
-    }
-
-    /// What the last attempt to connect revealed about the node's cluster.
-    enum ClusterReport {
-        case unknown
-        /// The node could not be reached, or did not complete the handshake.
-        case unreachable(at: MonotonicTime)
-        case reported(ClusterID, at: MonotonicTime)
     }
 
     struct PendingPing {
@@ -53,6 +45,10 @@ struct Endpoint: Sendable {
     /// The index of the effect that later bytes of this turn can be added to, or −1.
     var lastSendEffect = -1
 
+    /// Where the newest connection has led, if the address is a name.
+    var resolvedName: ResolvedName?
+    /// Further addresses of the connected node, which other connections have revealed.
+    var aliases: [String] = []
     var node: NodeID?
     /// The node that another one has reported at this address. No other node is accepted there.
     var expectedNode: NodeID?
@@ -77,10 +73,11 @@ struct Endpoint: Sendable {
     var hasChangedNodes = false
     /// When the client reconnects because the node can neither serve nor forward requests.
     var reconnectAt = MonotonicTime.never
-    /// The number of such reconnections in a row.
+    /// The number of new connections in a row that have not helped.
     var reconnectCount = 0
 
-    var clusterReport = ClusterReport.unknown
+    /// When a dial last failed, or a node last named its cluster.
+    var triedAt: MonotonicTime?
     /// The node rejects the cluster ID in the hello. The next hello omits it, so that the node reports its own.
     var omitsClusterInHello = false
 
@@ -92,6 +89,9 @@ struct Endpoint: Sendable {
         self.address = address
         self.isDiscovered = isDiscovered
     }
+
+    /// The address to which the newest connection has led.
+    var reachedAddress: String { resolvedName?.reachedAddress ?? address }
 
     /// The connection, open or in its handshake.
     var connection: ConnectionID? {

@@ -26,6 +26,12 @@ extension ClientCore {
     package func expectedNode(of endpoint: EndpointID) -> NodeID? {
         connections.dialingEndpoint(endpoint).flatMap { connections.endpoints[$0].expectedNode }
     }
+    /// Tells apart the connections to one address: the dials of different lanes must not share a connection.
+    package func lane(of endpoint: EndpointID) -> Int {
+        connections.dialingEndpoint(endpoint).flatMap { connections.isLane($0) ? $0 : nil } ?? 0
+    }
+    /// The addresses that lead to connected nodes. The dial of a name tries them last.
+    package var occupiedAddresses: [String] { connections.occupiedAddresses }
     /// How the client derives the validity of a lease from an answer: the strictest rule that was configured or
     /// reported.
     package var validityRule: ValidityRule { cluster.validityRule }

@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// A client without I/O: it decides what to send to which node and when, and which leases the client holds.
 ///
-/// A driver owns the sockets and the clock. In each turn it reports events (``connected(_:_:now:)``,
+/// A driver owns the sockets and the clock. In each turn it reports events (``connected(_:_:resolved:proof:now:)``,
 /// ``received(_:_:now:)``, ``closed(_:now:)`` and others), submits requests, and calls ``endTurn(now:)`` once. Then it
 /// performs ``effects`` in order, and calls ``clearEffects()``. The next turn starts at ``deadline`` at the latest.
 ///
@@ -32,7 +32,7 @@ package struct ClientCore: Sendable {
     /// That the certificate or credential of the newest connection will soon end, if a node has said so.
     package internal(set) var warning: String?
     /// The newest failure of each endpoint since the last outcome of a command, oldest first.
-    var failures: [EndpointFailure] = []
+    var failures: [(endpoint: Int, failure: EndpointFailure)] = []
     /// Whether a node has reported an outage in this turn, and requests should fail because of it.
     var hasOutageReport = false
 
@@ -44,6 +44,7 @@ package struct ClientCore: Sendable {
     /// The only cluster that the client may use. Nil if the endpoints decide.
     var pinnedCluster: ClusterID?
     var survey: ClusterSurvey
+    var clusterReports = ClusterReports()
     var connections: ConnectionPool
     var refusals = SettingsRefusals()
     var requests: RequestTable

@@ -2,8 +2,8 @@ package import LeaseholdBase
 
 /// What the driver of a client does next.
 package enum ClientEffect: Sendable {
-    /// Connect to the address, and report ``ClientCore/connected(_:_:now:)`` or ``ClientCore/dialFailed(_:_:now:)`` with
-    /// the same ID.
+    /// Connect to the address, and report ``ClientCore/connected(_:_:resolved:proof:now:)`` or
+    /// ``ClientCore/dialFailed(_:_:now:)`` with the same ID. Try ``ClientCore/occupiedAddresses`` last.
     case dial(EndpointID, address: String)
     /// Stop connecting. If the dial has already succeeded, report it: the client then closes the connection.
     case cancelDial(EndpointID)

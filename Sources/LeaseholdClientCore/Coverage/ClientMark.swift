@@ -94,6 +94,8 @@ package enum ClientMark: UInt8, CoverageMark {
     case directPathRestored
     /// The client reconnected to an address because another node may answer there.
     case reconnectedElsewhere
+    /// A further connection to a lone endpoint reached a node to which the client was already connected.
+    case duplicateConnectionClosed
     /// A client with leases connected to a second node.
     case spareDialed
 }

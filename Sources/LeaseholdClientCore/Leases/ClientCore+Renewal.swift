@@ -32,6 +32,7 @@ extension ClientCore {
             leases.beginRenewal(index)
         }
         leases.updatePatience()
+        if let renewal { connections.renewalTimeout = requests[renewal].attemptTimeout }
     }
 
     /// How long the next attempt to renew a claim may be silent.

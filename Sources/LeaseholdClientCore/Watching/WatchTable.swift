@@ -28,6 +28,8 @@ struct WatchTable: Sendable {
     private var nextSearchAt = MonotonicTime.zero
     /// Nodes that failed to serve the watches, in a row.
     private var failures = 0
+    /// Whether the last server was left although its connection was open. Only that is a reason for a further lane.
+    private var hasLeftConnectedNode = false
 
     init(_ configuration: ClientConfiguration) { self.configuration = configuration }
 
@@ -156,7 +158,9 @@ struct WatchTable: Sendable {
         let endpoints = connections.endpoints
         guard context.now >= nextSearchAt, !endpoints.isEmpty else { return }
         func isReachable(_ index: Int) -> Bool {
-            !endpoints[index].isIdle || context.now >= endpoints[index].nextDialAt
+            guard endpoints[index].isIdle else { return true }
+            let isNeedless = connections.isFurtherLane(index) && !hasLeftConnectedNode
+            return !isNeedless && context.now >= connections.nextDialTime(index)
         }
         // While the client looks for a node that still has the next events, it asks all nodes in turn.
         let isLookingForEvents = watches.contains { ($0?.compactedCount ?? 0) > 0 }
@@ -165,7 +169,10 @@ struct WatchTable: Sendable {
             server = Server(endpoint: leader, since: context.now)
             return
         }
-        if searchCursor < 0 { searchCursor = context.random.integer(in: 0...endpoints.count - 1) }
+        if searchCursor < 0 {
+            // The clients of a gateway share the connection of a lane, so they all begin with the first one.
+            searchCursor = connections.hasLoneEndpoint ? 0 : context.random.integer(in: 0...endpoints.count - 1)
+        }
         for step in endpoints.indices {
             let index = (searchCursor + step) % endpoints.count
             guard isReachable(index) else { continue }
@@ -184,6 +191,7 @@ struct WatchTable: Sendable {
     /// Another node continues the watches from their positions.
     private mutating func serverLost(now: MonotonicTime) {
         server = nil
+        hasLeftConnectedNode = false
         failures += 1
         nextSearchAt = now
         for slot in watches.indices {
@@ -193,13 +201,13 @@ struct WatchTable: Sendable {
     }
 
     /// Moves the watches away from a node that is connected but does not serve them.
-    /// - Returns: The endpoint, if another connection to it may reach another node. The caller closes the connection.
+    /// - Returns: The endpoint, if only a new connection in its place can reach another node. The caller closes the connection.
     private mutating func move(_ connections: inout ConnectionPool, _ context: inout ClientContext) -> Int? {
         for slot in watches.indices { cancel(slot, &connections, &context) }
         let previous = server?.endpoint
         serverLost(now: context.now)
-        guard let previous, previous != connections.leader, connections.mayReachAnotherNode(previous)
-        else { return nil }
+        hasLeftConnectedNode = true
+        guard let previous, previous != connections.leader, connections.needsReplacement(previous) else { return nil }
         return previous
     }
 

@@ -42,9 +42,9 @@ struct Connection: ~Copyable {
         var endpoint: Endpoint
         /// Nil: without TLS.
         var security: DialSecurity?
+        /// The addresses that are tried last.
+        var occupiedAddresses: [String]
         var addresses: [SocketAddress] = []
-        /// The index of the first address that was tried, and how many were tried.
-        var firstAddressIndex = 0
         var triedAddressCount = 0
         /// The index of the address of the current socket.
         var addressIndex = 0
@@ -77,6 +77,8 @@ struct Connection: ~Copyable {
     var input = ByteQueue(limit: ConnectionLimits().maxInputBytes)
     var output = ByteQueue(limit: ConnectionLimits().maxOutputBytes)
     var dial: DialAttempt?
+    /// Where the dial of a client has led, if its endpoint is a name.
+    var resolvedName: ResolvedName?
     /// Encrypts the connection. Nil without TLS.
     var tls: TLSSession?
     var lifetime = ConnectionLifetime()
@@ -161,6 +163,7 @@ struct Connection: ~Copyable {
         isWriteScheduled = false
         flowControl = FlowControl()
         dial = nil
+        resolvedName = nil
         tls = nil
         lifetime = ConnectionLifetime()
         decryption = .idle

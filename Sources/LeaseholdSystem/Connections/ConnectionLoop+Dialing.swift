@@ -7,15 +7,17 @@ extension ConnectionLoop {
     /// if the loop is full.
     ///
     /// Names are resolved for each attempt, so that a node that has moved is found. The exceptions are a recent result that
-    /// no attempt has used, and ``keepAddresses(of:)``.
+    /// no attempt has used, and ``prepareClientDials(of:)``.
     /// - Parameter security: The certificates, and the node that must answer. Nil: without TLS.
+    /// - Parameter occupied: The addresses to which the caller is already connected. They are tried last.
     package mutating func dial(
-        _ endpoint: Endpoint, limits: ConnectionLimits = ConnectionLimits(), security: DialSecurity? = nil
+        _ endpoint: Endpoint, limits: ConnectionLimits = ConnectionLimits(), security: DialSecurity? = nil,
+        avoiding occupied: [String] = []
     ) -> ConnectionID? {
         guard !table.isFull else { return nil }
         let slot = table.allocateSlot()
         table[slot].activate(.resolving, descriptor: -1, listener: -1, limits: limits)
-        table[slot].dial = Connection.DialAttempt(endpoint: endpoint, security: security)
+        table[slot].dial = Connection.DialAttempt(endpoint: endpoint, security: security, occupiedAddresses: occupied)
         let id = table.id(at: slot)
         setDeadline(id, in: dialTimeout)
         // A node dials its own listener at [::], which accepts IPv4 too. Many containers have no ::1.
@@ -35,13 +37,16 @@ extension ConnectionLoop {
         return id
     }
 
-    /// Prepares a client for DNS outages: from now on, a name that does not resolve keeps its last addresses.
+    /// Makes the loop dial as a client does. For a node, a name identifies one member. For a client, it may stand for many.
     ///
-    /// The first call resolves these endpoints, because a client dials most of them only after a failure. Nodes do not
-    /// call this: a name identifies a member, and its old address may belong to another one.
-    package mutating func keepAddresses(of endpoints: [String]) {
-        guard !keepsAddresses else { return }
-        keepsAddresses = true
+    /// - Dials rotate through the addresses of a name, from a random one. A node returns to the address that has worked.
+    /// - A name that does not resolve keeps its last addresses. The old address of a member may belong to another member.
+    ///
+    /// The first call resolves these endpoints, because a client dials most of them only after a failure.
+    package mutating func prepareClientDials(of endpoints: [String]) {
+        guard !dialsForClient else { return }
+        dialsForClient = true
+        addressCache.rotationSeed = try? SystemRandom.next()
         for endpoint in endpoints.compactMap({ Endpoint($0) }) where endpoint.numericAddress == nil {
             _ = startLookup(endpoint)
         }
@@ -56,9 +61,14 @@ extension ConnectionLoop {
         }
     }
 
+    /// Where the dial of a client's connection has led. Nil if its endpoint is no name.
+    package func resolvedName(of connection: ConnectionID) -> ResolvedName? {
+        table.slot(of: connection).flatMap { table[$0].resolvedName }
+    }
+
     /// Continues a dial without its lookup. Returns false if no addresses are known.
     mutating func connectToKnownAddresses(_ slot: Int, _ events: inout [LoopEvent]) -> Bool {
-        guard keepsAddresses, let endpoint = table[slot].dial?.endpoint,
+        guard dialsForClient, let endpoint = table[slot].dial?.endpoint,
             let addresses = addressCache.knownAddresses(of: endpoint)
         else { return false }
         setAddresses(slot, addresses)
@@ -109,9 +119,8 @@ extension ConnectionLoop {
     }
 
     private mutating func setAddresses(_ slot: Int, _ addresses: [SocketAddress]) {
-        guard let endpoint = table[slot].dial?.endpoint else { return }
-        table[slot].dial?.addresses = addresses
-        table[slot].dial?.firstAddressIndex = addressCache.firstAddressIndex(for: endpoint, count: addresses.count)
+        guard let dial = table[slot].dial else { return }
+        table[slot].dial?.addresses = addressCache.sort(addresses, of: dial.endpoint, avoiding: dial.occupiedAddresses)
         if addresses.count > 1 { scheduleAlternative(slot) }
     }
 
@@ -159,16 +168,22 @@ extension ConnectionLoop {
 
     private mutating func nextAddress(_ slot: Int) -> SocketAddress? {
         guard let dial = table[slot].dial, dial.triedAddressCount < dial.addresses.count else { return nil }
-        let index = (dial.firstAddressIndex + dial.triedAddressCount) % dial.addresses.count
+        let index = dial.triedAddressCount
         table[slot].dial?.triedAddressCount += 1
         table[slot].dial?.addressIndex = index
-        addressCache.recordAttempt(dial.endpoint, address: index, succeeded: false)
+        addressCache.recordDial(of: dial.addresses[index], for: dial.endpoint)
         return dial.addresses[index]
     }
 
     mutating func reportConnected(_ slot: Int, _ events: inout [LoopEvent]) {
-        if let dial = table[slot].dial {
-            addressCache.recordAttempt(dial.endpoint, address: dial.addressIndex, succeeded: true)
+        if let dial = table[slot].dial, dial.endpoint.isName {
+            let reached = dial.addresses[dial.addressIndex]
+            if dialsForClient {
+                table[slot].resolvedName = ResolvedName(
+                    reachedAddress: reached.text ?? "", addresses: dial.addresses.compactMap(\.text))
+            } else {
+                addressCache.prefer(reached, for: dial.endpoint)
+            }
         }
         table[slot].dial = nil
         events.append(.connected(table.id(at: slot)))

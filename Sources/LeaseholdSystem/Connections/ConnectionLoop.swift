@@ -55,8 +55,8 @@ package struct ConnectionLoop: ~Copyable {
     var scheduledDecryptions: [ConnectionID] = []
     var resolver: Resolver?
     var addressCache = AddressCache()
-    /// Whether dials use the last known addresses of a name that does not resolve.
-    var keepsAddresses = false
+    /// Whether the loop dials for a client, and not for a node. See ``prepareClientDials(of:)``.
+    var dialsForClient = false
     /// Dials for which an alternative is scheduled. Some may have ended.
     var slowDials: [ConnectionID] = []
     var nextAlternative = MonotonicTime.never

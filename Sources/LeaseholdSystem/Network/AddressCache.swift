@@ -3,8 +3,8 @@ internal import LeaseholdBase
 /// Remembers the results of name lookups between connection attempts.
 ///
 /// A lookup can take longer than a connection attempt, for example if the first name server is down. A result that
-/// arrives too late is kept for the next attempt, and a name is never looked up twice at the same time. An address that
-/// does not respond uses up the whole attempt, so the next attempt starts with the address after it.
+/// arrives too late is kept for the next attempt, and a name is never looked up twice at the same time. Each name
+/// also has an `AddressRotation`, which decides where the next attempt starts.
 struct AddressCache {
     private struct Entry {
         let endpoint: Endpoint
@@ -14,8 +14,7 @@ struct AddressCache {
         var unusedResult: (addresses: [SocketAddress], at: MonotonicTime)?
         /// The result of the last successful lookup, however old.
         var knownAddresses: [SocketAddress]?
-        /// The index of the address to try first: the one tried last if it responded, otherwise the one after it.
-        var firstAddressIndex = 0
+        var rotation: AddressRotation
     }
 
     /// The maximum number of names. Beyond it, the oldest one without a lookup in progress is removed.
@@ -24,6 +23,8 @@ struct AddressCache {
     private static var maxResultAge: Nanoseconds { .seconds(60) }
 
     private var entries: [Entry] = []
+    /// The seed for the rotations of further names.
+    var rotationSeed: UInt64?
 
     /// Removes and returns the unused result of an earlier lookup, if it is recent enough.
     mutating func takeAddresses(for endpoint: Endpoint, now: MonotonicTime) -> [SocketAddress]? {
@@ -41,7 +42,7 @@ struct AddressCache {
         if entries.count >= Self.maxEntries, let oldest = entries.firstIndex(where: { !$0.isLookupPending }) {
             entries.remove(at: oldest)
         }
-        entries.append(Entry(endpoint: endpoint, isLookupPending: true))
+        entries.append(Entry(endpoint: endpoint, isLookupPending: true, rotation: AddressRotation(seed: rotationSeed)))
         return true
     }
 
@@ -62,17 +63,21 @@ struct AddressCache {
         if let position = index(of: endpoint) { entries[position].unusedResult = (addresses, now) }
     }
 
-    /// Returns the index of the address to try first.
-    func firstAddressIndex(for endpoint: Endpoint, count: Int) -> Int {
-        guard let position = index(of: endpoint), count > 0 else { return 0 }
-        return entries[position].firstAddressIndex % count
+    /// Returns the addresses of a name in the order in which an attempt tries them.
+    func sort(_ addresses: [SocketAddress], of endpoint: Endpoint, avoiding occupied: [String]) -> [SocketAddress] {
+        guard let position = index(of: endpoint) else { return addresses }
+        return entries[position].rotation.order(of: addresses.map { $0.text ?? "" }, avoiding: occupied)
+            .map { addresses[$0] }
     }
 
-    /// Records that an address was tried, or that it has responded.
-    mutating func recordAttempt(_ endpoint: Endpoint, address: Int, succeeded: Bool) {
-        if let position = index(of: endpoint) {
-            entries[position].firstAddressIndex = succeeded ? address : address + 1
-        }
+    /// Records that an address is being tried.
+    mutating func recordDial(of address: SocketAddress, for endpoint: Endpoint) {
+        if let position = index(of: endpoint) { entries[position].rotation.recordDial(of: address.text ?? "") }
+    }
+
+    /// Lets the next attempt start at an address.
+    mutating func prefer(_ address: SocketAddress, for endpoint: Endpoint) {
+        if let position = index(of: endpoint) { entries[position].rotation.prefer(address.text ?? "") }
     }
 
     private func index(of endpoint: Endpoint) -> Int? { entries.firstIndex { $0.endpoint == endpoint } }

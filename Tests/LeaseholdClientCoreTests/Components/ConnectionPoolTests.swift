@@ -28,14 +28,6 @@ final class ConnectionPoolTests: XCTestCase {
         LeaderHint(node: node.map { NodeID($0) }, clientAddress: node.map { "n\($0):\($0)" } ?? "", term: Term(term))
     }
 
-    func testDiscoveredAddressIsNoAlternativeToALoadBalancer() {
-        var (balanced, listed) = (pool(["balancer:1"]), pool())
-        _ = balanced.endpoint(at: "n2:2") { _ in false }
-        XCTAssertEqual(balanced.endpoints.count, 2)
-        XCTAssertFalse(balanced.canHedge)
-        XCTAssertTrue(listed.canHedge)
-    }
-
     func testReportWithTheHigherTermWins() {
         var pool = pool()
         for index in 0..<3 { connect(index, in: &pool) }
@@ -74,13 +66,13 @@ final class ConnectionPoolTests: XCTestCase {
     }
 
     func testFullPoolReplacesOnlyUnusedDiscoveredEndpoints() {
-        var pool = pool(["n1:1"])
-        for number in 2...ClientLimits.endpoints {
+        var pool = pool(["n1:1", "n2:1"])
+        for number in 3...ClientLimits.endpoints {
             XCTAssertEqual(pool.endpoint(at: "n\(number):1", isPinned: { _ in false }), number - 1)
         }
-        let replaced = pool.endpoint(at: "new:1", isPinned: { $0 == 1 })
-        XCTAssertEqual(replaced, 2)
-        XCTAssertEqual(pool.endpoints[2].address, "new:1")
+        let replaced = pool.endpoint(at: "new:1", isPinned: { $0 == 2 })
+        XCTAssertEqual(replaced, 3)
+        XCTAssertEqual(pool.endpoints[3].address, "new:1")
         let none = pool.endpoint(at: "newer:1", isPinned: { _ in true })
         XCTAssertNil(none)
         XCTAssertEqual(pool.endpoints.count, ClientLimits.endpoints)

@@ -11,7 +11,8 @@ extension ClientMultiplexer {
 
     /// Lets a client wait for a channel to an address.
     mutating func requestChannel(to address: String, for endpoint: EndpointID, of client: Int, _ now: MonotonicTime) {
-        guard let carrier = carrier(to: address, expecting: cores[client].expectedNode(of: endpoint)) else {
+        let lane = cores[client].lane(of: endpoint)
+        guard let carrier = carrier(to: address, lane: lane, expecting: cores[client].expectedNode(of: endpoint)) else {
             schedule.schedule(client)
             return cores[client].dialFailed(endpoint, now: now)
         }
@@ -20,10 +21,11 @@ extension ClientMultiplexer {
     }
 
     /// Returns the shared connection to an address, and adds it if there is room.
-    private mutating func carrier(to address: String, expecting node: NodeID?) -> Int? {
-        let known = carriers.indices.first { carriers[$0].expectedNode == node && carriers[$0].address == address }
+    private mutating func carrier(to address: String, lane: Int, expecting node: NodeID?) -> Int? {
+        let known = carriers.firstIndex { $0.lane == lane && $0.expectedNode == node && $0.address == address }
         if let known { return known }
-        let carrier = SharedConnection(address: address, expectedNode: node, mayChangeNodes: endpoints == [address])
+        let carrier = SharedConnection(
+            address: address, lane: lane, expectedNode: node, mayChangeNodes: endpoints == [address])
         if carriers.count < Self.maxSharedConnections {
             carriers.append(carrier)
             return carriers.count - 1
@@ -40,7 +42,10 @@ extension ClientMultiplexer {
             lastDialTag += 1
             carriers[carrier].beginDial(tag: lastDialTag, now: now)
             let (address, node) = (carriers[carrier].address, carriers[carrier].expectedNode)
-            effects.append(.dial(tag: lastDialTag, address: address, node: node, isShared: true))
+            let occupied = carriers.filter { $0.connection != nil }.map {
+                $0.resolvedName?.reachedAddress ?? $0.address
+            }
+            effects.append(.dial(tag: lastDialTag, address: address, avoiding: occupied, node: node, isShared: true))
         case (_, true): if hasPolled { disconnect(carrier, now) }
         case (.open(let connection), false):
             openChannels(on: carrier, now)
@@ -50,11 +55,14 @@ extension ClientMultiplexer {
         }
     }
 
-    mutating func sharedDialEnded(tag: UInt64, with connection: ConnectionID?, _ now: MonotonicTime) {
+    mutating func sharedDialEnded(
+        tag: UInt64, with connection: ConnectionID?, resolved: ResolvedName?, _ now: MonotonicTime
+    ) {
         for carrier in carriers.indices {
             guard case .dialing(tag, let until) = carriers[carrier].state else { continue }
             guard let connection else { return handleDisconnection(of: carrier, now) }
             carriers[carrier].state = .handshaking(connection, until: until)
+            carriers[carrier].resolvedName = resolved
             // With the instance of the own client, this connection would get the notices of its grants.
             let hello = ClientHello(instance: ClientInstance(~cores[GatewayCore.ownClient].instance.rawValue))
             return send(over: connection) { hello.encodeFrame(into: &$0) }
@@ -103,7 +111,9 @@ extension ClientMultiplexer {
             if slot < channels.count { channels[slot] = channel } else { channels.append(channel) }
             carriers[carrier].handshakeCount += 1
             carriers[carrier].needsPing = true
-            cores[dial.client].connected(dial.endpoint, id, proof: clients[dial.client].proof, now: now)
+            cores[dial.client].connected(
+                dial.endpoint, id, resolved: carriers[carrier].resolvedName, proof: clients[dial.client].proof, now: now
+            )
             schedule.schedule(dial.client)
         }
         if count > 0 { carriers[carrier].dials.removeFirst(count) }

@@ -18,8 +18,8 @@ package struct ClientMultiplexer {
     /// What the driver does next.
     package enum Effect: Equatable {
         /// Connect, and report the result with the tag. A shared connection carries credentials: report a failure if
-        /// others could read it.
-        case dial(tag: UInt64, address: String, node: NodeID?, isShared: Bool)
+        /// others could read it. Of the addresses of a name, try those in `avoiding` last.
+        case dial(tag: UInt64, address: String, avoiding: [String], node: NodeID?, isShared: Bool)
         case cancelDial(tag: UInt64)
         /// Send these bytes of ``ClientMultiplexer/outgoing``.
         case send(ConnectionID, Range<Int>)
@@ -229,7 +229,8 @@ package struct ClientMultiplexer {
             lastDialTag += 1
             ownDials.append((lastDialTag, endpoint))
             let node = cores[Self.own].expectedNode(of: endpoint)
-            effects.append(.dial(tag: lastDialTag, address: address, node: node, isShared: false))
+            let occupied = cores[Self.own].occupiedAddresses
+            effects.append(.dial(tag: lastDialTag, address: address, avoiding: occupied, node: node, isShared: false))
         case .cancelDial(let endpoint):
             guard let position = ownDials.firstIndex(where: { $0.endpoint == endpoint }) else { return }
             effects.append(.cancelDial(tag: ownDials.remove(at: position).tag))
@@ -263,15 +264,18 @@ package struct ClientMultiplexer {
 
     /// Reports the result of a dial.
     /// - Parameter connection: Nil if the dial has failed.
-    package mutating func dialEnded(tag: UInt64, with connection: ConnectionID?, now: MonotonicTime) {
+    /// - Parameter resolved: Where the dial has led, if the address is a name.
+    package mutating func dialEnded(
+        tag: UInt64, with connection: ConnectionID?, resolved: ResolvedName? = nil, now: MonotonicTime
+    ) {
         guard let position = ownDials.firstIndex(where: { $0.tag == tag }) else {
-            return sharedDialEnded(tag: tag, with: connection, now)
+            return sharedDialEnded(tag: tag, with: connection, resolved: resolved, now)
         }
         let endpoint = ownDials.remove(at: position).endpoint
         schedule.schedule(Self.own)
         guard let connection else { return cores[Self.own].dialFailed(endpoint, now: now) }
         ownConnections.append(connection)
-        cores[Self.own].connected(endpoint, connection, now: now)
+        cores[Self.own].connected(endpoint, connection, resolved: resolved, now: now)
     }
 
     /// Reports the bytes of a connection that were not consumed before, and returns how many are consumed now.

@@ -42,6 +42,10 @@ struct SharedConnection {
     private static let failureGap = Nanoseconds.seconds(10)
 
     let address: String
+    /// See ``ClientCore/lane(of:)``.
+    let lane: Int
+    /// Where the newest connection has led, if the address is a name.
+    var resolvedName: ResolvedName?
     /// The node that must answer. Nil: any node.
     let expectedNode: NodeID?
     /// Whether the next connection to the address may reach another node.
@@ -63,8 +67,11 @@ struct SharedConnection {
     /// The first and the last time that the node has failed a channel since it served one.
     private var failing: (since: MonotonicTime, last: MonotonicTime)?
 
-    init(address: String, expectedNode: NodeID?, mayChangeNodes: Bool) {
-        (self.address, self.expectedNode, self.mayChangeNodes) = (address, expectedNode, mayChangeNodes)
+    init(address: String, lane: Int, expectedNode: NodeID?, mayChangeNodes: Bool) {
+        self.address = address
+        self.lane = lane
+        self.expectedNode = expectedNode
+        self.mayChangeNodes = mayChangeNodes
     }
 
     /// The connection, open or in its handshake.

@@ -47,6 +47,22 @@ final class LastingFaultTests: XCTestCase {
         }
     }
 
+    func testOneAddressAndRunnersSurviveTheFailureOfOneNode() throws {
+        try skipUnlessOptimized()
+        forEachCase(Enumeration.failuresOfOneNode.filter { $0.nodes == 3 }) { state in
+            let report = Run(Plan(state, seed: 1)).run()
+            XCTAssertEqual(report.violations, [])
+            XCTAssertEqual(report.statistics.evaluations[53], 1)
+        }
+    }
+
+    func testBalancerDropsTheNodesOutsideEveryHealthyMajority() {
+        let cases: [(subjects: [Int], failed: [Int])] = [([], []), ([0b1], [0]), ([0b11], []), ([0b11, 0b101], [0])]
+        forEachCase(cases) { subjects, failed in
+            XCTAssertEqual(Damage(subjects: subjects).failedNodes(of: 0b111), failed)
+        }
+    }
+
     /// Long election timeouts stand in for a cluster that recovers too late.
     func testLateRecoveryIsAViolation() throws {
         try skipUnlessOptimized()

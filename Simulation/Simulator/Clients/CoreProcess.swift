@@ -8,6 +8,7 @@ class CoreProcess: SimulatedProcess {
     private struct Dial {
         let tag: UInt64
         let endpoint: EndpointID
+        let resolved: ResolvedName?
         /// The number of the connection request in the network.
         let number: Int
         /// The connection, during its TLS handshake.
@@ -15,32 +16,44 @@ class CoreProcess: SimulatedProcess {
     }
 
     var core: ClientCore
-    private let endpoints: [String]
+    private(set) var configuration: ClientConfiguration
     private var dials: [Dial] = []
     private var lastDialTag: UInt64 = 0
     /// Received bytes that are not consumed, for each connection that the core knows.
     private var unread = ConnectionMap<[UInt8]>()
 
     /// Creates the process that the world adds next.
-    /// - Parameter endpoints: By default, all nodes.
-    init(label: String, endpoints: [String]? = nil, _ world: World) {
-        self.endpoints = endpoints ?? world.nodes.map(\.listing.clientAddress)
+    /// - Parameter endpoints: By default, the lone endpoint, or else all nodes.
+    init(
+        label: String, endpoints: [String]? = nil, loneEndpoint: LoneEndpoint? = nil, stopMargin: Nanoseconds = .zero,
+        _ world: World
+    ) {
+        configuration = ClientConfiguration(
+            endpoints: endpoints ?? loneEndpoint.map { [$0.address] } ?? world.nodes.map(\.listing.clientAddress))
+        configuration.keepsSpareConnection = world.plan.usesTLS
+        configuration.surveysEndpoints = true
+        configuration.hasUnambiguousNames = true
+        configuration.stopMargin = stopMargin
         let index = world.processes.count
         let clock = world.clock(of: index)
-        core = Self.makeCore(index, key: 0, self.endpoints, clock, world)
+        core = Self.makeCore(index, key: 0, configuration, clock, world)
         super.init(processIndex: index, label: label, clock: clock)
+        self.loneEndpoint = loneEndpoint
+        prepareLookups(world)
     }
 
-    private static func makeCore(_ index: Int, key: Int, _ endpoints: [String], _ clock: SimulatedClock, _ world: World)
-        -> ClientCore
-    {
-        var configuration = ClientConfiguration(endpoints: endpoints)
-        configuration.keepsSpareConnection = world.plan.usesTLS
-        (configuration.surveysEndpoints, configuration.hasUnambiguousNames) = (true, true)
+    private static func makeCore(
+        _ index: Int, key: Int, _ configuration: ClientConfiguration, _ clock: SimulatedClock, _ world: World
+    ) -> ClientCore {
         var seeds = world.choices.randomSource(.seed, index, key)
         return ClientCore(
             configuration: configuration, instance: ClientInstance(max(1, seeds.next())), seed: seeds.next(),
             now: clock.reading(at: world.now).monotonic)
+    }
+
+    private func prepareLookups(_ world: World) {
+        rotation = AddressRotation(seed: core.instance.rawValue)
+        core.surveyAddresses(configuration.endpoints.map { world.addresses(behind: $0, for: self) })
     }
 
     /// Ends the process without any cleanup.
@@ -56,8 +69,9 @@ class CoreProcess: SimulatedProcess {
         terminate(world)
         world.prepareStart(of: self)
         (core, dials, unread) = (
-            Self.makeCore(processIndex, key: choiceKey, endpoints, clock, world), [], ConnectionMap()
+            Self.makeCore(processIndex, key: choiceKey, configuration, clock, world), [], ConnectionMap()
         )
+        prepareLookups(world)
         world.scheduleTurn(self)
     }
 
@@ -114,15 +128,17 @@ class CoreProcess: SimulatedProcess {
 
     private func finishDial(at position: Int, _ connection: ConnectionID, _ now: MonotonicTime) {
         unread[connection] = []
-        core.connected(dials.remove(at: position).endpoint, connection, now: now)
+        let dial = dials.remove(at: position)
+        core.connected(dial.endpoint, connection, resolved: dial.resolved, now: now)
     }
 
     private func perform(_ effect: ClientEffect, _ world: World) {
         switch effect {
         case .dial(let endpoint, let address):
             lastDialTag += 1
-            let number = world.dial(from: self, tag: lastDialTag, address: address)
-            dials.append(Dial(tag: lastDialTag, endpoint: endpoint, number: number))
+            let resolved = world.resolve(address, for: self, avoiding: core.occupiedAddresses)
+            let number = world.dial(from: self, tag: lastDialTag, address: resolved?.reachedAddress ?? address)
+            dials.append(Dial(tag: lastDialTag, endpoint: endpoint, resolved: resolved, number: number))
         case .cancelDial(let endpoint):
             guard let position = dials.firstIndex(where: { $0.endpoint == endpoint }) else { return }
             let dial = dials.remove(at: position)

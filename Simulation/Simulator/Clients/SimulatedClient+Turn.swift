@@ -89,9 +89,10 @@ extension SimulatedClient {
                 // The core abandoned the dial in the turn in which it succeeded.
                 return world.close(from: processIndex, connection)
             }
-            let endpoint = dials.remove(at: position).endpoint
+            let (_, endpoint, resolved) = dials.remove(at: position)
             connections.append((connection, endpoint, []))
-            core?.connected(endpoint, connection, proof: credential(world).map { .credential($0) }, now: now)
+            core?.connected(
+                endpoint, connection, resolved: resolved, proof: credential(world).map { .credential($0) }, now: now)
         case .dialFailed(let tag, _):
             guard let position = dials.firstIndex(where: { $0.tag == tag }) else { return }
             core?.dialFailed(dials.remove(at: position).endpoint, now: now)
@@ -119,8 +120,9 @@ extension SimulatedClient {
             switch effect {
             case .dial(let endpoint, let address):
                 lastDialTag += 1
-                dials.append((lastDialTag, endpoint))
-                world.dial(from: self, tag: lastDialTag, address: address)
+                let resolved = world.resolve(address, for: self, avoiding: core?.occupiedAddresses ?? [])
+                dials.append((lastDialTag, endpoint, resolved))
+                world.dial(from: self, tag: lastDialTag, address: resolved?.reachedAddress ?? address)
             case .cancelDial(let endpoint):
                 for dial in dials where dial.endpoint == endpoint { world.abandonDial(of: self, tag: dial.tag) }
                 dials.removeAll { $0.endpoint == endpoint }

@@ -110,10 +110,8 @@ package final class SimulatedClient: SimulatedProcess {
     var valueCount: UInt64 = 0
     var callsInFlight: [Call] = []
     var connections: [(connection: ConnectionID, endpoint: EndpointID, unread: [UInt8])] = []
-    var dials: [(tag: UInt64, endpoint: EndpointID)] = []
+    var dials: [(tag: UInt64, endpoint: EndpointID, resolved: ResolvedName?)] = []
     var lastDialTag: UInt64 = 0
-    /// Number of connections requested from the load balancer.
-    var balancedDialCount = 0
     var nextOperationAt = MonotonicTime.zero
     /// Operations and tenures of this process.
     var operationCount: UInt64 = 0
@@ -205,9 +203,9 @@ package final class SimulatedClient: SimulatedProcess {
 
     func start(in world: World) {
         let now = reading(at: world.now).monotonic
+        loneEndpoint = world.loneEndpoint(of: self)
         var configuration = ClientConfiguration(
-            endpoints: world.isBalanced(self)
-                ? [World.balancerAddress] : (1...world.plan.nodes).map { "node\($0):7401" })
+            endpoints: loneEndpoint.map { [$0.address] } ?? (1...world.plan.nodes).map { "node\($0):7401" })
         var seeds = world.choices.randomSource(.seed, processIndex, choiceKey)
         let (instance, seed) = (ClientInstance(max(1, seeds.next())), seeds.next())
         // Some clients have few request slots.
@@ -219,6 +217,8 @@ package final class SimulatedClient: SimulatedProcess {
         if seeds.chance(1, in: 3) { configuration.watchedBytesPerTurn = 1 }
         (configuration.surveysEndpoints, configuration.hasUnambiguousNames) = (true, true)
         core = ClientCore(configuration: configuration, instance: instance, seed: seed, now: now)
+        core?.surveyAddresses(configuration.endpoints.map { world.addresses(behind: $0, for: self) })
+        rotation = AddressRotation(seed: seed)
         tenureManager = TenureRegistry()
         tenureOutcomes = TenureOutcomes()
         (isStopping, stopDeadline) = (false, nil)

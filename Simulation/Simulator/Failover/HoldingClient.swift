@@ -15,11 +15,15 @@ final class HoldingClient: CoreProcess {
     /// Dials since the scene has last reset this.
     var dialCount = 0
 
-    init(in scene: FailoverScene, _ world: World) {
+    /// - Parameter grace: Makes the client stop its work as early as `leasehold run` does with this grace.
+    init(in scene: FailoverScene, loneEndpoint: LoneEndpoint? = nil, grace: Nanoseconds? = nil, _ world: World) {
         self.scene = scene
         pacer = RetryPacer(seed: world.plan.seed &+ UInt64(scene.clients.count))
         raisesStateLimit = scene.clients.isEmpty && scene.plan.clients > 50_000
-        super.init(label: "client \(scene.clients.count + 1)", world)
+        let ttl = Nanoseconds.milliseconds(Int64(scene.plan.ttl))
+        let stopMargin = grace.map { CommandDeadlines.stopMargin(ttl: ttl, grace: $0) } ?? .zero
+        super.init(
+            label: "client \(scene.clients.count + 1)", loneEndpoint: loneEndpoint, stopMargin: stopMargin, world)
     }
 
     override var deadline: MonotonicTime { min(nextAcquireAt, core.deadline) }
@@ -58,6 +62,10 @@ final class HoldingClient: CoreProcess {
         case .completed: nextAcquireAt = now + pacer.nextDelay()
         case .leaseChanged(_, .held(let until)):
             if heldUntil > .zero, until > heldUntil { scene.figures.recordRenewal(margin: heldUntil - now) }
+            if now >= heldUntil - configuration.stopMargin {
+                world.record(.log, processIndex) { "has stopped its command before this renewal" }
+                scene.figures.losses += 1
+            }
             heldUntil = until
         case .leaseChanged(_, .lost(let reason)):
             world.record(.endsHold, processIndex) { leaseName }

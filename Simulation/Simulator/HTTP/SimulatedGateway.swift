@@ -26,6 +26,8 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     /// Nil while the process does not run.
     private(set) var gateway: GatewayCore?
     private var clients = ClientMultiplexer(endpoints: [])
+    /// Where the dials of a name that are in progress lead.
+    private var resolvedNames: [(tag: UInt64, name: ResolvedName)] = []
     private var connections: [Connection] = []
     /// The blocking acquires without a response, each with the last true time at which the node was not cut off.
     private var blockingAcquires: [(id: ConnectionID, since: UInt64)] = []
@@ -61,8 +63,13 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         let listed = node?.declared.list.map { world.nodes[$0] } ?? world.nodes
         let nodes = world.nodes.filter { $0 === node } + listed.filter { $0 !== node }
         let isEncrypted = node != nil && world.plan.identities != nil
+        // Some separate gateways know only one address.
+        let kind = Int(world.choices.below(8, .plan, processIndex, 93))
+        loneEndpoint = node == nil && kind < LoneEndpoint.allCases.count ? LoneEndpoint.allCases[kind] : nil
+        rotation = AddressRotation(seed: UInt64(choiceKey))
+        resolvedNames = []
         var settings = GatewaySettings(
-            endpoints: nodes.map(\.listing.clientAddress),
+            endpoints: loneEndpoint.map { [$0.address] } ?? nodes.map(\.listing.clientAddress),
             policy: HTTPOriginPolicy(isEncrypted: isEncrypted, knownHosts: []),
             version: "")
         (settings.isInNode, settings.isDirect) = (node != nil, world.plan.http?.hasProxies == false)
@@ -71,6 +78,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         clients = ClientMultiplexer(
             endpoints: settings.endpoints,
             watchedBytesPerTurn: processIndex % 3 == 0 ? 1 : HTTPLimits.watchedBytesPerTurn)
+        clients.surveyAddresses = settings.endpoints.map { world.addresses(behind: $0, for: self) }
         gateway = GatewayCore(settings, client: client, driver: self)
         world.scheduleTurn(self)
     }
@@ -131,8 +139,8 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
             return false
         case .dialed(let tag, let id, _):
             connections.append(Connection(id: id))
-            clients.dialEnded(tag: tag, with: id, now: now)
-        case .dialFailed(let tag, _): clients.dialEnded(tag: tag, with: nil, now: now)
+            clients.dialEnded(tag: tag, with: id, resolved: takeResolvedName(tag), now: now)
+        case .dialFailed(let tag, _): clients.dialEnded(tag: tag, with: nil, resolved: takeResolvedName(tag), now: now)
         case .received(let id, let arrived):
             guard let position = position(of: id),
                 let bytes = world.read(processIndex, id, arrived, unconsumed: connections[position].input.count)
@@ -156,13 +164,22 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     private func performEffects() {
         for effect in clients.effects {
             switch effect {
-            case .dial(let tag, let address, _, _, _): world.dial(from: self, tag: tag, address: address)
-            case .cancelDial(let tag): world.abandonDial(of: self, tag: tag)
+            case .dial(let tag, let address, let occupied, _, _):
+                let resolved = world.resolve(address, for: self, avoiding: occupied)
+                if let resolved { resolvedNames.append((tag, resolved)) }
+                world.dial(from: self, tag: tag, address: resolved?.reachedAddress ?? address)
+            case .cancelDial(let tag):
+                _ = takeResolvedName(tag)
+                world.abandonDial(of: self, tag: tag)
             case .send(let id, let range): world.send(from: processIndex, id, Array(clients.outgoing[range]))
             case .close(let id): close(id)
             }
         }
         clients.clearEffects()
+    }
+
+    private func takeResolvedName(_ tag: UInt64) -> ResolvedName? {
+        resolvedNames.firstIndex { $0.tag == tag }.map { resolvedNames.remove(at: $0).name }
     }
 
     private func position(of id: ConnectionID) -> Int? { connections.firstIndex { $0.id == id } }

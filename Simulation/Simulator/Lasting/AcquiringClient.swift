@@ -3,8 +3,10 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 
 /// A client that acquires one new lease after another, and lets each expire.
+///
+/// With a lone endpoint, each acquire comes from a new process, which has yet to find a node that works.
 final class AcquiringClient: CoreProcess {
-    private static let pause = Nanoseconds.milliseconds(100)
+    private var pause: Nanoseconds { .milliseconds(loneEndpoint == nil ? 100 : 500) }
 
     private(set) var grantCount = 0
     private var requestCount = 0
@@ -14,16 +16,23 @@ final class AcquiringClient: CoreProcess {
 
     override var deadline: MonotonicTime { min(nextRequest, core.deadline) }
 
+    override func beginTurn(_ world: World) {
+        let earlierGrants = grantCount
+        super.beginTurn(world)
+        if loneEndpoint != nil, grantCount > earlierGrants { restart(world) }
+    }
+
     override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
         guard now >= nextRequest else { return }
         (nextRequest, requestCount) = (.never, requestCount + 1)
         _ = try core.acquire(
-            Acquire(name: "new/\(requestCount)", holder: label, ttl: .seconds(2)), isManaged: false, now: now)
+            Acquire(name: "new/\(processIndex)/\(requestCount)", holder: label, ttl: .seconds(2)), isManaged: false,
+            now: now)
     }
 
     override func handleEffect(_ effect: ClientEffect, _ now: MonotonicTime, _ world: World) {
         guard case .completed(_, let result) = effect else { return }
-        nextRequest = now + Self.pause
+        nextRequest = now + pause
         guard case .done(.acquired) = result else { return }
         grantCount += 1
         grantTimes.append(world.now)

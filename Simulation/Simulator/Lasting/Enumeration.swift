@@ -11,6 +11,8 @@ package enum Enumeration {
         var command: LastingPlan.Command.Kind?
         /// The nodes that the command names.
         var targets: [Int] = []
+        /// Only in the cases in which one node fails. All others choose one at random, and have no runners.
+        var loneEndpoint: LoneEndpoint?
     }
 
     /// The groups of cases. With more than three faults, three nodes have no healthy majority.
@@ -25,8 +27,19 @@ package enum Enumeration {
             ("5 nodes, up to 3 faults", five.cases(maxFaults: 3)),
             ("3 nodes, up to 2 faults and an operator", three.commands(maxFaults: 2)),
             ("5 nodes, up to 1 fault and an operator", five.commands(maxFaults: 1)),
+            ("one node fails under runners and each lone endpoint", failuresOfOneNode),
         ]
     }()
+
+    /// The leader or a follower is down, frozen, or cut off from the other nodes.
+    static let failuresOfOneNode: [Case] = [3, 5].flatMap { nodes in
+        [0, 1].flatMap { node -> [Case] in
+            let cuts = (0..<nodes).filter { $0 != node }.map { LastingFault.cut(min(node, $0), max(node, $0)) }
+            return [[.node(node, .down)], [.node(node, .frozen)], cuts].flatMap { faults in
+                LoneEndpoint.allCases.map { Case(nodes: nodes, faults: faults, loneEndpoint: $0) }
+            }
+        }
+    }
 
     static let cases = groups.flatMap(\.cases)
 

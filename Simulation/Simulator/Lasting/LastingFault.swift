@@ -46,6 +46,15 @@ struct Damage: Hashable {
         }
     }
 
+    /// The voters that are in no healthy, connected majority.
+    func failedNodes(of voters: Int) -> [Int] {
+        let serving = (0...voters).filter { set in
+            set & ~voters == 0 && leavesMajority(of: voters, without: voters & ~set) && !affects(set)
+        }
+        let failed = voters & ~serving.reduce(0, |)
+        return (0..<Int.bitWidth - 1).filter { failed & 1 << $0 != 0 }
+    }
+
     /// How many more voters may fail, whichever they are. Zero also without a majority.
     func failuresTolerated(by voters: Int) -> Int {
         let fatal = (0...voters).filter { $0 & ~voters == 0 && !leavesMajority(of: voters, without: $0) }

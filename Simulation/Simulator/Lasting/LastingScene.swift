@@ -1,5 +1,6 @@
 internal import DiskSimulator
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdReplica
 internal import LeaseholdWire
 internal import Raft
@@ -10,18 +11,23 @@ internal import Raft
 ///
 /// - A new lease is granted within 10 s of the last fault, and of the lease before it.
 /// - Holders with the default TTL keep their leases.
+/// - Both also hold with a lone endpoint: a name for all nodes, or a balancer that drops failed nodes after 2 s.
+/// - If only one node fails, runners keep their commands, with the default grace and with a long one.
 /// - After those 10 s, no leader is elected, and `status` neither overstates what is tolerated nor passes its check.
 /// - An operator's command is refused, or leaves all that true. A backup succeeds, and without faults any command does.
 final class LastingScene {
     /// The time that the manual promises, in nanoseconds.
     private static let bound: UInt64 = 10_000_000_000
+    /// For how long a balancer may go on offering a failed node, in nanoseconds.
+    private static let balancerDelay: UInt64 = 2_000_000_000
     /// For how long the cluster is watched after the last event: longer than the holders' TTL, and in one run of 32 longer
     /// than any backoff of a leader.
     private var watchTime: UInt64 { world.choices.below(32, .plan, 420) == 0 ? 80_000_000_000 : 16_000_000_000 }
 
     private let world: World
     private let holders = FailoverScene(FailoverPlan(clients: 3))
-    private let newcomer: AcquiringClient
+    private var holderCount = 0
+    private let newcomers: [AcquiringClient]
     private let administrator: OperatorClient
     /// The last fault, or the end of the operator's command.
     private var lastEventAt: UInt64 = 0
@@ -29,26 +35,34 @@ final class LastingScene {
 
     init(_ world: World) {
         self.world = world
-        newcomer = AcquiringClient(label: "the newcomer", world)
-        world.addAndStart(newcomer)
+        func addNewcomer(_ label: String, _ loneEndpoint: LoneEndpoint?) -> AcquiringClient {
+            let newcomer = AcquiringClient(label: label, loneEndpoint: loneEndpoint, world)
+            world.addAndStart(newcomer)
+            return newcomer
+        }
+        let withList = addNewcomer("the newcomer", nil)
+        let withOneAddress = world.plan.lasting?.loneEndpoint.map { addNewcomer("the newcomer with one address", $0) }
+        newcomers = [withList, withOneAddress].compactMap { $0 }
         administrator = OperatorClient(label: "the operator", world)
         world.addAndStart(administrator)
     }
 
     func run(_ plan: LastingPlan) {
-        guard setUp() else { return }
+        guard setUp(plan) else { return }
         let founders = voters(of: world.membership)
         let lastFault = world.plan.faults.map { UInt64($0.at) * 1_000_000 }.max() ?? world.now
         run(until: lastFault + 1)
         // A plan that was written by hand may leave no majority, or have faults that end.
         guard damage.leavesMajority(of: founders), world.plan.faults.allSatisfy({ $0.lasts >= 120_000 }) else { return }
         lastEventAt = lastFault
+        world.balancer = SimulatedBalancer(
+            failedNodes: damage.failedNodes(of: founders), dropsAt: lastFault + Self.balancerDelay)
         if let command = plan.command { perform(command, lastFault: lastFault) }
         watch(until: lastEventAt + Self.bound, lastFault: lastFault)
-        let (elections, grants) = (world.checks.electionCount, newcomer.grantCount)
+        let (elections, grants) = (world.checks.electionCount, newcomers.map(\.grantCount))
         watch(until: lastEventAt + watchTime, lastFault: lastFault) { checkStatus() }
         require(world.checks.electionCount == elections, "still elects leaders after 10 s")
-        require(newcomer.grantCount > grants, "has stopped granting leases")
+        require(zip(newcomers, grants).allSatisfy { $0.grantCount > $1 }, "has stopped granting leases")
         require(
             !world.membership.isJoint || world.run(for: .seconds(1)) { !world.membership.isJoint },
             "does not finish a change")
@@ -58,16 +72,31 @@ final class LastingScene {
     }
 
     /// Starts the holders, whose renewals are spread over their interval, and makes the first node the leader.
-    private func setUp() -> Bool {
+    private func setUp(_ plan: LastingPlan) -> Bool {
         for time: UInt64 in [2_000, 3_700, 5_400] {
             run(until: time * 1_000_000)
-            world.addAndStart(HoldingClient(in: holders, world))
+            addHolders(plan)
         }
-        func isReady() -> Bool { world.nodes[0].running?.inPlace { $0.isLeader } == true && holders.everGranted == 3 }
+        func isReady() -> Bool {
+            world.nodes[0].running?.inPlace { $0.isLeader } == true && holders.everGranted == holderCount
+        }
         if !isReady() { administrator.begin(LastingPlan.Command(kind: .transfer, at: 0, nodes: [0]), world) }
         run(until: UInt64(LastingPlan.setupTime) * 1_000_000 - 1)
         require(isReady(), "is not led by its first node, or has not granted all leases, before any fault")
         return world.violations.isEmpty
+    }
+
+    /// Starts one holder of each kind.
+    private func addHolders(_ plan: LastingPlan) {
+        func add(_ loneEndpoint: LoneEndpoint?, grace: Nanoseconds? = nil) {
+            world.addAndStart(HoldingClient(in: holders, loneEndpoint: loneEndpoint, grace: grace, world))
+            holderCount += 1
+        }
+        add(nil)
+        if let loneEndpoint = plan.loneEndpoint { add(loneEndpoint) }
+        guard plan.hasRunners == true else { return }
+        add(plan.loneEndpoint, grace: CommandDeadlines.defaultGrace(ttl: .milliseconds(Int64(holders.plan.ttl))))
+        add(nil, grace: .seconds(7))
     }
 
     private func perform(_ command: LastingPlan.Command, lastFault: UInt64) {
@@ -93,10 +122,12 @@ final class LastingScene {
     private func watch(until end: UInt64, lastFault: UInt64, _ check: () -> Void = {}) {
         while world.now < end, world.violations.isEmpty {
             run(until: world.now + 250_000_000)
-            let waits = newcomer.takeWaits(since: lastFault, now: world.now)
-            longestWait = max(longestWait, waits)
-            require(longestWait <= Self.bound, "has granted no lease for \(seconds(longestWait))")
-            require(holders.figures.losses == 0, "has cost \(holders.figures.losses) holders their leases")
+            for newcomer in newcomers {
+                let wait = newcomer.takeWaits(since: lastFault, now: world.now)
+                longestWait = max(longestWait, wait)
+                require(wait <= Self.bound, "has granted \(newcomer.label) no lease for \(seconds(wait))")
+            }
+            require(holders.figures.losses == 0, "has cost \(holders.figures.losses) holders their leases or commands")
             let committed = world.checks.memberships.committed ?? .none
             require(
                 damage.leavesMajority(of: voters(of: committed)),

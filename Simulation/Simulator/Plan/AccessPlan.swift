@@ -8,6 +8,8 @@ package struct AccessPlan: Codable, Hashable, Sendable {
     package var balanced = 1
     /// Whether these clients can also reach the addresses that nodes announce.
     package var reachesNodes = false
+    /// The name that these clients know instead of a load balancer.
+    package var name: LoneEndpoint?
 
     /// Creates a plan with one client behind a load balancer.
     package init() {}
@@ -17,7 +19,7 @@ package struct AccessPlan: Codable, Hashable, Sendable {
 }
 
 extension Plan {
-    /// One run in three has clients behind a load balancer. It uses its own random source, so the rest of the plan does
+    /// One run in three has clients with only one address. It uses its own random source, so the rest of the plan does
     /// not change.
     mutating func drawAccess() {
         var random = choices.randomSource(.plan, 6)
@@ -25,6 +27,7 @@ extension Plan {
         var access = AccessPlan()
         access.balanced = random.integer(in: 1...max(1, clients / 2))
         access.reachesNodes = random.chance(1, in: 4)
+        if random.chance(1, in: 2) { access.name = random.chance(1, in: 2) ? .name : .shuffledName }
         self.access = access
     }
 

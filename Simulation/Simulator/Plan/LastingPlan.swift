@@ -19,6 +19,10 @@ package struct LastingPlan: Codable, Hashable, Sendable {
     static let setupTime = 8_000
 
     package var command: Command?
+    /// The only address of further holders and newcomers.
+    package var loneEndpoint: LoneEndpoint?
+    /// Whether further holders stop their work as early as `leasehold run` does.
+    package var hasRunners: Bool?
 
     /// The valid ranges in a replay file.
     func rangeChecks(nodes: Int) -> [RangeCheck] {
@@ -31,6 +35,12 @@ package struct LastingPlan: Codable, Hashable, Sendable {
 extension Plan {
     /// Creates a plan of the profile `lasting`. The seed selects a case of the ``Enumeration``, and its timing.
     init(lastingSeed seed: UInt64) { self.init(Enumeration.case(of: seed), seed: seed) }
+
+    /// Creates a plan of that profile in which one node fails under runners and clients with a lone endpoint.
+    package init(failureOfOneNode seed: UInt64) {
+        let cases = Enumeration.failuresOfOneNode
+        self.init(cases[Int(seed % UInt64(cases.count))], seed: seed)
+    }
 
     init(_ state: Enumeration.Case, seed: UInt64) {
         self.init(seed: seed)
@@ -52,6 +62,9 @@ extension Plan {
             time += random.integer(in: 3_000...5_000)
             lasting?.command = LastingPlan.Command(kind: kind, at: time, nodes: state.targets)
         }
+        let anyEndpoint = LoneEndpoint.allCases[random.integer(in: 0...LoneEndpoint.allCases.count - 1)]
+        lasting?.loneEndpoint = state.loneEndpoint ?? anyEndpoint
+        if state.loneEndpoint != nil { lasting?.hasRunners = true }
         faultDuration = time + 1
     }
 }

@@ -39,6 +39,12 @@ package class SimulatedProcess {
     var isListening = true
     /// Maximum additional delay of each turn in microseconds.
     var slowness = 0
+    /// Its only address of the cluster. Nil if it has a list, or is no client.
+    var loneEndpoint: LoneEndpoint?
+    /// The order in which it dials the addresses of that name.
+    var rotation = AddressRotation()
+    /// Number of connections requested from the load balancer.
+    var balancedDialCount = 0
     /// Input since the last turn.
     var inbox: [ProcessInput] = []
     /// Whether its next turn or step is scheduled.

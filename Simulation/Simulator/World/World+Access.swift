@@ -2,17 +2,38 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdReplica
 
-/// Clients that use a load balancer or reach only one node.
+/// Clients that have a ``LoneEndpoint``, or reach only one node.
 extension World {
-    /// Address of the load balancer.
-    static let balancerAddress = "balancer:7401"
     /// An address that never answers.
     private static let silentAddress = "silent"
 
-    /// Whether a client only knows the load balancer.
-    func isBalanced(_ client: SimulatedClient) -> Bool {
-        guard let access = plan.access, client !== probeClient else { return false }
-        return client.number > max(1, plan.clients - access.balanced)
+    /// The only address of a client of the workload. Nil if it has the list of all nodes.
+    func loneEndpoint(of client: SimulatedClient) -> LoneEndpoint? {
+        guard let access = plan.access, client !== probeClient, client.number > max(1, plan.clients - access.balanced)
+        else { return nil }
+        return access.name ?? (access.reachesNodes ? .balancer : .onlyBalancer)
+    }
+
+    /// The addresses behind an endpoint of a process: those of its name, and otherwise the endpoint itself.
+    func addresses(behind endpoint: String, for process: SimulatedProcess) -> [String] {
+        guard let lone = process.loneEndpoint, lone.isName, endpoint == lone.address else { return [endpoint] }
+        let ipv4 = (1...plan.nodes).map { "node\($0):7401" }
+        return lone == .name ? ipv4 : ipv4 + ipv4.map { "[::]" + $0 }
+    }
+
+    /// Looks up a name, and chooses the address to dial as the production drivers do. Nil if the endpoint is no name.
+    ///
+    /// A real driver tries further addresses within the same dial. Here, that is left to the next dial.
+    func resolve(_ endpoint: String, for process: SimulatedProcess, avoiding occupied: [String]) -> ResolvedName? {
+        var addresses = addresses(behind: endpoint, for: process)
+        guard addresses != [endpoint] else { return nil }
+        if process.loneEndpoint == .shuffledName {
+            var random = choices.randomSource(.seed, process.processIndex, network.dials.totalCount)
+            for last in addresses.indices { addresses.swapAt(last, random.integer(in: 0...last)) }
+        }
+        let first = addresses[process.rotation.order(of: addresses, avoiding: occupied)[0]]
+        process.rotation.recordDial(of: first)
+        return ResolvedName(reachedAddress: first, addresses: addresses)
     }
 
     /// The address that a connection request is routed to.
@@ -22,14 +43,17 @@ extension World {
         {
             return Self.silentAddress
         }
-        guard let client = process as? SimulatedClient, isBalanced(client) else { return address }
-        if address == Self.balancerAddress {
-            client.balancedDialCount += 1
-            return nodes[(client.number + client.balancedDialCount) % nodes.count].listing.clientAddress
+        guard let lone = process.loneEndpoint else { return address }
+        if lone.isName { return address.removingPrefix("[::]") ?? address }
+        if address == lone.address {
+            process.balancedDialCount += 1
+            let offered = balancer.offeredNodes(of: nodes.count, at: now)
+            return nodes[offered[(process.processIndex + process.balancedDialCount) % offered.count]].listing
+                .clientAddress
         }
-        guard plan.access?.reachesNodes != true else { return address }
+        guard lone == .onlyBalancer else { return address }
         // Half of the clients' networks refuse the connection, the others drop it silently.
-        return client.number % 2 == 0 ? "refused" : Self.silentAddress
+        return process.processIndex % 2 == 0 ? "refused" : Self.silentAddress
     }
 
     /// Whether connection requests to this address are dropped silently.
@@ -40,7 +64,7 @@ extension World {
     func limitClientsToOneNode() {
         let healthy = nodes.filter { core.contains($0.processIndex) && isMember($0) }
         guard healthy.count > 1 else { return }
-        for client in clients.dropFirst() where !isBalanced(client) {
+        for client in clients.dropFirst() where loneEndpoint(of: client) == nil {
             guard choices.below(3, .plan, client.processIndex, 91) == 0 else { continue }
             let node = healthy[Int(choices.below(UInt64(healthy.count), .plan, client.processIndex, 92))]
             markLastingFault(of: client, "reaches only \(node.label)")

@@ -35,6 +35,7 @@ package final class World {
     var eventQueue = EventQueue<SimulationEvent>()
     var processes: [SimulatedProcess] = []
     var network = SimulatedNetwork()
+    var balancer = SimulatedBalancer()
     /// The nodes, in the order of their names.
     package internal(set) var nodes: [SimulatedNode] = []
     /// The clients in the order in which they were added.

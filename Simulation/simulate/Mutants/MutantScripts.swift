@@ -34,6 +34,8 @@ extension PlantedBug {
         case .deletionKeepsOwnLease, .followedClaimNotAnnounced, .sessionChecksIgnored: Self.directAndCalm(plan)
         case .noticesInOneTurn: Self.manyIdleClients(plan)
         case .dialTimeoutFixed: Self.twoQuickKills(plan)
+        case .loneEndpointHasOneConnection, .nameKeepsItsAddress, .stopMarginIgnored:
+            Plan(failureOfOneNode: plan.seed)
         default: nil
         }
     }

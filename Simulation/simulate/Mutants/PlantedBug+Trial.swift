@@ -433,6 +433,12 @@ extension PlantedBug {
             Trial([16, 46, 47, 48], "failover", seeds: 20, "every client dials a new leader at once")
         case .dialTimeoutFixed:
             Trial([48], "failover", seeds: 50, "the dial timeout and the hedge delay never grow")
+        case .loneEndpointHasOneConnection:
+            Trial([53], "lasting", seeds: 100, "a client with one address opens no connection beside a silent one")
+        case .nameKeepsItsAddress:
+            Trial([53], "lasting", seeds: 100, "each dial of a name begins at the same address")
+        case .stopMarginIgnored:
+            Trial([53], "lasting", seeds: 100, "a runner plans its retries for the end of its lease")
         case .graceAfterDeadline:
             Trial([49], "swarm", seeds: 500, "the grace period of a command begins when it should end")
         case .runnerTrustsGuardian:

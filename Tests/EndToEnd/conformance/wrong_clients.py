@@ -424,7 +424,25 @@ WRONG_CLIENTS = [
         "rule20_reads_the_certificate_once",
         "rule20_new_connection_uses_the_replaced_certificate",
         "a read with the new certificate",
-        [("_transport.py", "def _load_context(", "@functools.cache\ndef _load_context(")],
+        [("_transport.py", "    def load_context(", "    @functools.cache\n    def load_context(")],
+    ),
+    WrongClient(
+        "rule20_forgets_the_last_good_credential",
+        "rule20_unusable_credential_is_reported_once_and_replaced_later",
+        "has failed",
+        [("_transport.py", "if path not in self._credentials:", "if True:")],
+    ),
+    WrongClient(
+        "rule20_warns_at_each_read",
+        "rule20_unusable_credential_is_reported_once_and_replaced_later",
+        "repeats the warning",
+        [("_transport.py", "now + _FILE_WARNING_INTERVAL", "now")],
+    ),
+    WrongClient(
+        "rule20_forgets_the_last_good_certificates",
+        "rule20_holders_keep_their_leases_while_their_files_are_unusable",
+        "a certificate without its key",
+        [("_transport.py", "if folder not in self._contexts:", "if True:")],
     ),
     WrongClient(
         "rule20_trusts_any_node",

@@ -89,7 +89,9 @@ func New(config Config) (*Client, error) {
 }
 
 func newClient(config Config, now func() instant, dial dialFunc) (*Client, error) {
-	c := &Client{
+	var c *Client
+	config.identity = newIdentity(config, func(message string, args ...any) { c.log.warn(message, args...) })
+	c = &Client{
 		config:         config,
 		now:            now,
 		dial:           dial,

@@ -58,6 +58,8 @@ type Config struct {
 	hasDefaultEndpoints, hasURLs bool
 	// asWritten has the entries of the form HOST:PORT, by the host and port of their URLs.
 	asWritten map[string]string
+	// identity reads TLSFolder and CredentialFile. Each client creates its own.
+	identity *identity
 }
 
 // withDefaults returns the settings with all missing ones filled in, and with URLs as endpoints.

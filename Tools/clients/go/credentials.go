@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -10,13 +11,90 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
 )
 
-const maxCredentialBytes = 4096
+const (
+	maxCredentialBytes = 4096
+	// How every credential begins, and its length.
+	secretPrefix, secretLength = "leasehold_", 53
+	// fileWarningInterval is the least time between two warnings about the credential, or about the certificates.
+	fileWarningInterval = time.Minute
+)
 
 // secretPattern recognizes a credential that is given as a path. An error about that file would reveal it in logs.
 var secretPattern = regexp.MustCompile(`^\s*leasehold_[\w-]{43}\s*$`)
+
+var pemEndPattern = regexp.MustCompile(`-----END [\w ]+-----`)
+
+// An identity has the credential and the certificates of a client. All its endpoints share it.
+type identity struct {
+	credential   lastGood[string]
+	certificates lastGood[*tls.Config]
+}
+
+func newIdentity(config Config, warn func(message string, args ...any)) *identity {
+	return &identity{
+		credential: lastGood[string]{
+			read: func(string) (string, *Error) { return readCredential(config.CredentialFile) },
+			warn: func(err error) { warn("the client keeps using the last good credential", "error", err) },
+		},
+		certificates: lastGood[*tls.Config]{
+			read: func(last *tls.Config) (*tls.Config, *Error) {
+				hadCertificate := last != nil && last.GetClientCertificate != nil
+				return loadTLSConfig(config.TLSFolder, hadCertificate)
+			},
+			warn: func(err error) { warn("the client keeps using the last good certificates", "error", err) },
+		},
+	}
+}
+
+// tlsConfig returns the configuration for a new connection to the host.
+func (i *identity) tlsConfig(host string) (*tls.Config, *Error) {
+	shared, failure := i.certificates.load()
+	if failure != nil {
+		return nil, failure
+	}
+	config := shared.Clone()
+	config.ServerName = host
+	return config, nil
+}
+
+// A lastGood keeps the content of files while they are unusable, as in the middle of a change (rule 20).
+type lastGood[T comparable] struct {
+	// read gets the last good content, or the zero value if there is none.
+	read func(last T) (T, *Error)
+	warn func(error)
+
+	mu       sync.Mutex
+	content  T
+	warnedAt time.Time
+}
+
+// load reads the files again. It fails only if they have never been usable.
+func (l *lastGood[T]) load() (T, *Error) {
+	l.mu.Lock()
+	last := l.content
+	l.mu.Unlock()
+	// A read that hangs must not block the other requests.
+	content, failure := l.read(last)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var none T
+	switch {
+	case failure == nil:
+		l.content = content
+	case l.content == none:
+		return none, failure
+	case time.Since(l.warnedAt) >= fileWarningInterval:
+		l.warnedAt = time.Now()
+		l.warn(failure)
+	}
+	return l.content, nil
+}
 
 func readCredential(path string) (string, *Error) {
 	file, err := os.Open(path)
@@ -32,29 +110,41 @@ func readCredential(path string) (string, *Error) {
 	if credential == "" || strings.ContainsFunc(credential, func(r rune) bool { return r < '!' || r > '~' }) {
 		return "", newError(ErrCertificateInvalid, "%s does not contain a credential", path)
 	}
+	beginsLikeSecret := strings.HasPrefix(credential, secretPrefix) || strings.HasPrefix(secretPrefix, credential)
+	if beginsLikeSecret && len(credential) < secretLength {
+		return "", newError(ErrCertificateInvalid, "%s does not contain a complete credential", path)
+	}
 	return credential, nil
 }
 
 // loadTLSConfig reads a TLS folder. Without one, the result trusts the authorities of the system.
-func loadTLSConfig(folder, host string) (*tls.Config, *Error) {
+func loadTLSConfig(folder string, needsCertificate bool) (*tls.Config, *Error) {
 	// With the name of the protocol, the other ports of a node refuse the handshake.
-	config := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
 	if folder == "" {
 		return config, nil
 	}
 	authorityPath, certificatePath := filepath.Join(folder, "ca.crt"), filepath.Join(folder, "tls.crt")
-	authorities, err := os.ReadFile(authorityPath)
-	if err != nil {
-		return nil, fileError("the authority", err)
+	authorities, failure := readPEM("the authority", authorityPath)
+	if failure != nil {
+		return nil, failure
 	}
 	config.RootCAs = x509.NewCertPool()
 	if !config.RootCAs.AppendCertsFromPEM(authorities) {
 		return nil, newError(ErrCertificateInvalid, "%s does not contain a certificate", authorityPath)
 	}
-	if _, err := os.Stat(certificatePath); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(certificatePath); errors.Is(err, fs.ErrNotExist) && !needsCertificate {
 		return config, nil
 	}
-	certificate, err := tls.LoadX509KeyPair(certificatePath, filepath.Join(folder, "tls.key"))
+	chain, failure := readPEM("the certificate", certificatePath)
+	if failure != nil {
+		return nil, failure
+	}
+	key, failure := readPEM("the key", filepath.Join(folder, "tls.key"))
+	if failure != nil {
+		return nil, failure
+	}
+	certificate, err := tls.X509KeyPair(chain, key)
 	if err != nil {
 		return nil, fileError(certificatePath+" with its key", err)
 	}
@@ -63,6 +153,18 @@ func loadTLSConfig(folder, host string) (*tls.Config, *Error) {
 		return &certificate, nil
 	}
 	return config, nil
+}
+
+// readPEM refuses a file that ends within a block. The parsers would use the blocks before it.
+func readPEM(what, path string) ([]byte, *Error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fileError(what, err)
+	}
+	if bytes.Count(content, []byte("-----BEGIN ")) != len(pemEndPattern.FindAll(content, -1)) {
+		return nil, newError(ErrCertificateInvalid, "%s is incomplete", path)
+	}
+	return content, nil
 }
 
 func fileError(what string, err error) *Error {

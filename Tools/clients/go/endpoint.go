@@ -33,6 +33,7 @@ type endpoint struct {
 	url            *url.URL
 	baseURL        string
 	credentialFile string
+	identity       *identity
 	// isURL says that the user has written a URL, and not HOST[:PORT[:HTTP_PORT]].
 	isURL bool
 	// asWritten has the port of an entry HOST:PORT, or is nil. The user may have given the HTTP port by mistake.
@@ -66,7 +67,7 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		if u.Scheme == "http" {
 			return dial(ctx, network, address)
 		}
-		tlsConfig, failure := loadTLSConfig(config.TLSFolder, u.Hostname())
+		tlsConfig, failure := config.identity.tlsConfig(u.Hostname())
 		if failure != nil {
 			return nil, failure
 		}
@@ -85,6 +86,7 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		url:            u,
 		baseURL:        u.String() + "/leasehold/v1/",
 		credentialFile: config.CredentialFile,
+		identity:       config.identity,
 		isURL:          config.hasURLs,
 		transport: &http.Transport{
 			DialContext:            connect,
@@ -130,7 +132,7 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 		if !e.isPrivate() {
 			return nil, e.tlsRequiredError("others could read the credential on its way to %s without TLS")
 		}
-		credential, failure := readCredential(e.credentialFile)
+		credential, failure := e.identity.credential.load()
 		if failure != nil {
 			return nil, failure
 		}

@@ -83,7 +83,7 @@ class Runtime:
         self._commands: collections.deque[tuple[CoreHost, Any, Any]] = collections.deque()
         #: The sessions that have something to do.
         self._sessions: dict[CoreHost, None] = {}
-        self._transport = Transport(self._wake)
+        self._transport = Transport(self._wake, self._warn)
         self._exit_timers: _exit.ExitTimers | None = None
         self._spare_thread: _system.SpareThread | None = None
         #: One for each call of `on_loss` that has not returned.
@@ -302,7 +302,10 @@ class Runtime:
         elif isinstance(effect, Completed):
             session.complete(effect)
         elif isinstance(effect, Notice):
-            self.log.add(logging.WARNING, effect.text)
+            self._warn(effect.text)
+
+    def _warn(self, text: str) -> None:
+        self.log.add(logging.WARNING, text)
 
     def _report_loss(self, activity: Activity, error: LeaseLostError) -> None:
         wake_listeners(activity)
@@ -342,7 +345,7 @@ class Runtime:
         self.claims_by_owner = {}
         self.outcomes.clear()
         self._transport.close()
-        self._transport = Transport(self._wake)
+        self._transport = Transport(self._wake, self._warn)
         for session in sessions:
             session.instances.current.unanswered.clear()
             core, session.core = session.core, session.create_core()

@@ -33,6 +33,10 @@ _IDLE_TIMEOUT = 30.0
 _FALLBACK_DELAY = 0.25
 #: The most reads from one connection before the others and the timers have their turn.
 _READS_PER_TURN = 16
+#: The least seconds between two warnings about the same credential file or certificate folder.
+_FILE_WARNING_INTERVAL = 60.0
+#: How every credential begins, and its length.
+_SECRET_PREFIX, _SECRET_LENGTH = b"leasehold_", 53
 
 #: How OpenSSL reports a server without TLS. A node answers the handshake with the alert "insufficient security".
 _PLAINTEXT_REASONS = (
@@ -55,6 +59,48 @@ class IdentityFiles(NamedTuple):
 
     tls_folder: str | None
     credential_file: str | None
+
+
+class _IdentityReader:
+    """Reads credentials and certificates. While a file is unusable, it returns the last good content (rule 20).
+
+    All clients of a process share it, as they share their connections. Only one thread at a time reads a path.
+    """
+
+    def __init__(self, warn: Callable[[str], None]) -> None:
+        self._warn = warn
+        self._credentials: dict[str, str] = {}
+        self._contexts: dict[str, ssl.SSLContext] = {}
+        self._folders_with_certificate: set[str] = set()
+        self._next_warning_at: dict[str, float] = {}
+
+    def read_credential(self, path: str) -> str:
+        try:
+            self._credentials[path] = _read_credential(path)
+        except LeaseholdError as error:
+            if path not in self._credentials:
+                raise
+            self._warn_of_unusable(path, "credential", error)
+        return self._credentials[path]
+
+    def load_context(self, folder: str) -> ssl.SSLContext:
+        # A certificate that has disappeared is being replaced. Without it, the nodes would refuse the client.
+        has_certificate = folder in self._folders_with_certificate or os.path.exists(os.path.join(folder, "tls.crt"))
+        try:
+            self._contexts[folder] = _load_context(folder, has_certificate)
+            if has_certificate:
+                self._folders_with_certificate.add(folder)
+        except LeaseholdError as error:
+            if folder not in self._contexts:
+                raise
+            self._warn_of_unusable(folder, "certificates", error)
+        return self._contexts[folder]
+
+    def _warn_of_unusable(self, path: str, what: str, error: LeaseholdError) -> None:
+        now = _system.now()
+        if now >= self._next_warning_at.get(path, now):
+            self._next_warning_at[path] = now + _FILE_WARNING_INTERVAL
+            self._warn(f"the client keeps using the last good {what}: {error.message}")
 
 
 class _Exchange:
@@ -98,8 +144,9 @@ class _Connection:
 class Transport:
     """The connections of a process. Name lookups and reads of files can block, and run on other threads."""
 
-    def __init__(self, wake: Callable[[], None]) -> None:
+    def __init__(self, wake: Callable[[], None], warn: Callable[[str], None]) -> None:
         self._wake = wake
+        self._identity_reader = _IdentityReader(warn)
         self._exchanges: dict[Attempt, _Exchange] = {}
         self._connections: dict[_Connection, None] = {}
         self._idle: dict[Any, list[_Connection]] = {}
@@ -133,9 +180,8 @@ class Transport:
         elif path is None:
             self._find_connection(exchange, None)
         elif endpoint.is_private:
-            self._look_up(
-                ("credential", path), functools.partial(_read_credential, path), exchange, self._find_connection
-            )
+            read = functools.partial(self._identity_reader.read_credential, path)
+            self._look_up(("credential", path), read, exchange, self._find_connection)
         else:
             message = f"the credential was not sent to {endpoint}, where others could read it"
             self._end(exchange, LeaseholdError("tls_required", f"{message}; {tls_advice(endpoint.is_url)}"))
@@ -236,7 +282,8 @@ class Transport:
             self._advance(connection, exchange)
         elif endpoint.is_encrypted:
             folder = exchange.identity_files.tls_folder
-            load = self._load_default_context if folder is None else functools.partial(_load_context, folder)
+            reader = self._identity_reader
+            load = self._load_default_context if folder is None else functools.partial(reader.load_context, folder)
             self._look_up(("tls", folder), load, exchange, self._find_addresses)
         else:
             self._find_addresses(exchange, None)
@@ -505,6 +552,8 @@ def _read_credential(path: str) -> str:
         raise _file_error(path, failure, "a credential") from None
     if not re.fullmatch(rb"[!-~]+", credential):
         raise _file_error(path, None, "a credential")
+    if len(credential) < _SECRET_LENGTH and _SECRET_PREFIX.startswith(credential[: len(_SECRET_PREFIX)]):
+        raise _file_error(path, None, "a complete credential")
     return credential.decode()
 
 
@@ -515,7 +564,7 @@ def _create_context(authority: str | None = None) -> ssl.SSLContext:
     return context
 
 
-def _load_context(folder: str) -> ssl.SSLContext:
+def _load_context(folder: str, has_certificate: bool) -> ssl.SSLContext:
     authority, certificate, key = (os.path.join(folder, name) for name in ("ca.crt", "tls.crt", "tls.key"))
     try:
         context = _create_context(authority)
@@ -524,9 +573,13 @@ def _load_context(folder: str) -> ssl.SSLContext:
     # The CA may be an intermediate. This is `ssl.VERIFY_X509_PARTIAL_CHAIN`, which Python 3.9 lacks.
     context.verify_flags |= 0x80000
     try:
-        if os.path.exists(certificate):
+        if has_certificate:
             # Without a password, OpenSSL would ask for one at the terminal.
             context.load_cert_chain(certificate, key, password="")
     except OSError as failure:
-        raise _file_error(key, failure, f"the unencrypted key of {certificate}") from None
+        # OpenSSL does not say which of the two files is unusable.
+        for path in (certificate, key):
+            if not os.access(path, os.R_OK):
+                raise _file_error(path, failure, "a certificate or a key") from None
+        raise _file_error(key, failure, f"the unencrypted key of {certificate}, or that file is incomplete") from None
     return context

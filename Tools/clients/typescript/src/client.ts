@@ -2,6 +2,7 @@
 
 import { hostname } from "node:os";
 import { SystemClock } from "./clock.js";
+import { Identity } from "./credentials.js";
 import { createEndpoints } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { resolveSchedule, runJob } from "./job.js";
@@ -77,7 +78,8 @@ export class ClusterClient {
   constructor(options: ClientOptions = {}, environment: Record<string, string | undefined> = process.env) {
     checkOptions(options, ["endpoints", "tls", "credentialFile", "requestTimeoutMs", "holder", "onWarning"]);
     const settings = resolveSettings(options, environment);
-    this.#session = new Session(new SystemClock(), createEndpoints(settings), {
+    const identity = new Identity((context, error) => this.#session.warn("request_failed", "", context, error));
+    this.#session = new Session(new SystemClock(), createEndpoints(settings, identity), {
       timeoutMs: checkNumber("requestTimeoutMs", options.requestTimeoutMs ?? 10_000, 1, DAY_MS),
       holder: options.holder ?? `${hostname()}:${process.pid}`,
       onWarning: options.onWarning ?? logWarning,

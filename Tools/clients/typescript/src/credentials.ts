@@ -2,11 +2,20 @@
 //
 // The reads are synchronous. Asynchronous ones share a thread pool with the application, which could delay a renewal.
 
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { LeaseholdError } from "./errors.js";
 import { messageOf } from "./policy.js";
+import { monotonicNow } from "./real-time.js";
+import { doNothing } from "./signals.js";
+
+/** How every credential begins, and its length. */
+const SECRET_PREFIX = "leasehold_";
+const SECRET_LENGTH = 53;
+/** The least time between two warnings about the credential, or about the certificates. */
+const WARNING_INTERVAL_MS = 60_000;
 
 function unusable(path: string, problem: string): LeaseholdError {
   return new LeaseholdError("certificate_invalid", `cannot use ${path}: ${problem}`);
@@ -20,34 +29,94 @@ function read(path: string): string {
   }
 }
 
-export function readCredential(path: string): string {
+/** Refuses a file that is empty, or ends within a block. Node.js would ignore the file, or that block. */
+function readPEM(path: string, what: string): string {
+  const text = read(path);
+  const count = (marker: RegExp) => text.match(marker)?.length ?? 0;
+  if (!text.includes(`${what.toUpperCase()}-----`)) throw unusable(path, `it contains no ${what}`);
+  if (count(/-----BEGIN /g) !== count(/-----END [\w ]+-----/g)) throw unusable(path, "it is incomplete");
+  return text;
+}
+
+function readCredential(path: string): string {
   const credential = read(path).trim();
   if (!/^[!-~]{1,4096}$/.test(credential)) throw unusable(path, "it must contain one credential");
+  const beginsLikeSecret = SECRET_PREFIX.startsWith(credential.slice(0, SECRET_PREFIX.length));
+  if (beginsLikeSecret && credential.length < SECRET_LENGTH) throw unusable(path, "the credential is incomplete");
   return credential;
 }
 
-/** A folder from `leasehold cert`. */
-export class CertificateFolder {
-  readonly #path: string;
-  #cached: { files: string; context: SecureContext } | undefined;
+/** The content of a folder from `leasehold cert`. */
+interface Certificates {
+  readonly ca: string;
+  readonly cert: string | undefined;
+  readonly key: string | undefined;
+  readonly context: SecureContext;
+}
 
-  constructor(path: string) {
-    this.#path = path;
+function readCertificates(folder: string, last: Certificates | undefined): Certificates {
+  const file = (name: string) => join(folder, name);
+  const ca = readPEM(file("ca.crt"), "certificate");
+  // A certificate that has disappeared is being replaced. Without it, the nodes would refuse the client.
+  const hasCertificate = last?.cert !== undefined || existsSync(file("tls.crt"));
+  const cert = hasCertificate ? readPEM(file("tls.crt"), "certificate") : undefined;
+  const key = hasCertificate ? readPEM(file("tls.key"), "private key") : undefined;
+  if (last && last.ca === ca && last.cert === cert && last.key === key) return last;
+  try {
+    // The context notices a wrong key only if it has the same algorithm as the right one.
+    if (cert && key && !new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
+      throw new Error("tls.key is not the key of tls.crt");
+    }
+    // `ca.crt` can have only an intermediate authority. To add its root would widen the trust.
+    const options = { ca, cert, key, allowPartialTrustChain: true };
+    return { ca, cert, key, context: createSecureContext(options) };
+  } catch (error) {
+    throw unusable(folder, messageOf(error));
+  }
+}
+
+type Warn = (context: string, error: unknown) => void;
+
+/** Keeps the content of files while they are unusable, as in the middle of a change. */
+class LastGood<Content> {
+  readonly #warn: (error: unknown) => void;
+  #content: Content | undefined;
+  #warnedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(what: string, warn: Warn) {
+    this.#warn = (error) => warn(`the client keeps using the last good ${what}`, error);
   }
 
-  load(): SecureContext {
-    const file = (name: string) => join(this.#path, name);
-    const ca = read(file("ca.crt"));
-    if (!ca.includes("-----BEGIN CERTIFICATE-----")) throw unusable(file("ca.crt"), "it contains no certificate");
-    const identity = existsSync(file("tls.crt")) ? { cert: read(file("tls.crt")), key: read(file("tls.key")) } : {};
-    const files = JSON.stringify([ca, identity]);
-    // `ca.crt` can have only an intermediate authority. To add its root would widen the trust.
-    const options = { ca, ...identity, allowPartialTrustChain: true };
+  /** Reads the files again. Throws only if they have never been usable. */
+  load(readFiles: (last: Content | undefined) => Content): Content {
     try {
-      if (this.#cached?.files !== files) this.#cached = { files, context: createSecureContext(options) };
+      this.#content = readFiles(this.#content);
     } catch (error) {
-      throw unusable(this.#path, messageOf(error));
+      if (this.#content === undefined) throw error;
+      if (monotonicNow() - this.#warnedAt >= WARNING_INTERVAL_MS) {
+        this.#warnedAt = monotonicNow();
+        this.#warn(error);
+      }
     }
-    return this.#cached.context;
+    return this.#content;
+  }
+}
+
+/** The credential and the certificates of a client. All its endpoints share them, and name the same paths. */
+export class Identity {
+  readonly #credential: LastGood<string>;
+  readonly #certificates: LastGood<Certificates>;
+
+  constructor(warn: Warn = doNothing) {
+    this.#credential = new LastGood("credential", warn);
+    this.#certificates = new LastGood("certificates", warn);
+  }
+
+  loadCredential(path: string): string {
+    return this.#credential.load(() => readCredential(path));
+  }
+
+  loadContext(folder: string): SecureContext {
+    return this.#certificates.load((last) => readCertificates(folder, last)).context;
   }
 }

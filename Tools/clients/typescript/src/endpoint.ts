@@ -5,7 +5,7 @@ import type { LookupFunction, Socket } from "node:net";
 import tls from "node:tls";
 import { type AddressBook, LONE_ENDPOINT_POOLS, type Origin } from "./addresses.js";
 import type { ErrorCode } from "./codes.js";
-import { CertificateFolder, readCredential } from "./credentials.js";
+import { Identity } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
 import { type FailureKind, silenceError, UnreachableError } from "./failures.js";
 import { fixedAddress, NameResolver } from "./lookup.js";
@@ -64,12 +64,12 @@ export interface Endpoint {
 }
 
 /** Returns the endpoints of a client. A lone endpoint is listed once for each of its connection pools. */
-export function createEndpoints(settings: Settings): Endpoint[] {
+export function createEndpoints(settings: Settings, identity: Identity): Endpoint[] {
   const pools = settings.endpoints.length === 1 ? LONE_ENDPOINT_POOLS : 1;
   // Clients spread over the nodes, also when one fails.
   return shuffled(settings.endpoints).flatMap((url) => {
     const resolver = new NameResolver();
-    return Array.from({ length: pools }, (_, pool) => new HTTPEndpoint(url, settings, resolver, pool));
+    return Array.from({ length: pools }, (_, pool) => new HTTPEndpoint(url, settings, identity, resolver, pool));
   });
 }
 
@@ -82,12 +82,13 @@ export class HTTPEndpoint implements Endpoint {
   readonly #url: URL;
   readonly #isSecure: boolean;
   readonly #credentialFile: string | undefined;
+  readonly #identity: Identity;
   readonly #host: string;
   readonly #tlsFolder: string | undefined;
   readonly #agent: http.Agent;
   readonly #asWritten: HTTPEndpoint | undefined;
 
-  constructor(url: URL, settings: Settings, resolver = new NameResolver(), pool = 0) {
+  constructor(url: URL, settings: Settings, identity = new Identity(), resolver = new NameResolver(), pool = 0) {
     this.pool = pool;
     this.#book = resolver.book;
     this.address = url.href.slice(0, -1);
@@ -96,13 +97,14 @@ export class HTTPEndpoint implements Endpoint {
     this.isURL = settings.hasURLs;
     this.#isSecure = url.protocol === "https:";
     this.#credentialFile = settings.credentialFile;
+    this.#identity = identity;
     this.#host = url.hostname.replace(/^\[|\]$/g, "");
     this.#tlsFolder = settings.tls;
     // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
     const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS, lookup: resolver.forPool(pool) };
     this.#agent = this.#createAgent(options);
     const asWritten = settings.asWritten?.get(url);
-    this.#asWritten = asWritten && new HTTPEndpoint(asWritten, { ...settings, credentialFile: undefined });
+    this.#asWritten = asWritten && new HTTPEndpoint(asWritten, { ...settings, credentialFile: undefined }, identity);
   }
 
   send(message: Message): Attempt {
@@ -176,7 +178,7 @@ export class HTTPEndpoint implements Endpoint {
   }
 
   #createAgent(options: http.AgentOptions & { lookup: LookupFunction }): http.Agent {
-    return this.#isSecure ? secureAgent(options, this.#tlsFolder) : new http.Agent(options);
+    return this.#isSecure ? secureAgent(options, this.#tlsFolder, this.#identity) : new http.Agent(options);
   }
 
   #request({ method, path, headers, address }: Message): http.ClientRequest {
@@ -187,7 +189,7 @@ export class HTTPEndpoint implements Endpoint {
       port: this.#url.port,
       method,
       path: `${this.#url.pathname}leasehold/v1/${path}`,
-      headers: file ? { ...headers, Authorization: `Bearer ${readCredential(file)}` } : headers,
+      headers: file ? { ...headers, Authorization: `Bearer ${this.#identity.loadCredential(file)}` } : headers,
     });
   }
 
@@ -241,12 +243,12 @@ function otherProgramError(address: string, status: number): LeaseholdError {
 }
 
 /** Returns an agent that reads the certificates for each connection. */
-function secureAgent(options: http.AgentOptions, folder: string | undefined): https.Agent {
-  const certificates = folder === undefined ? undefined : new CertificateFolder(folder);
+function secureAgent(options: http.AgentOptions, folder: string | undefined, identity: Identity): https.Agent {
   return Object.assign(new https.Agent(options), {
     createConnection(target: tls.ConnectionOptions, fail: (error: unknown) => void): tls.TLSSocket | undefined {
       try {
-        const security = { secureContext: certificates?.load(), rejectUnauthorized: true, ALPNProtocols: ["http/1.1"] };
+        const secureContext = folder === undefined ? undefined : identity.loadContext(folder);
+        const security = { secureContext, rejectUnauthorized: true, ALPNProtocols: ["http/1.1"] };
         return tls.connect({ ...target, ...security }).setNoDelay();
       } catch (error) {
         fail(error);

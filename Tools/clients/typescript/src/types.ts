@@ -36,7 +36,7 @@ export interface ClientOptions {
 export interface Warning {
   /** What has happened. `work_still_running` follows a loss if the work outlasts the delay of `onLoss`. */
   readonly kind: "lost" | "work_failed" | "work_still_running" | "request_failed" | "success_not_recorded";
-  /** The name of the lease or group, or the prefix of a watch. Empty if a node warns that credentials expire soon. */
+  /** The name of the lease or group, or the prefix of a watch. Empty for a warning about credentials or certificates. */
   readonly leaseName: string;
   /** A complete description for people. */
   readonly message: string;

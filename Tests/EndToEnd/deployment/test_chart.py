@@ -38,7 +38,7 @@ def render(yaml):
     """Returns the objects for some values, by kind and name."""
 
     def render(values):
-        documents = yaml.safe_load_all(helm("template", "leasehold", CHART, "--set", values))
+        documents = yaml.safe_load_all(helm("template", "leasehold", CHART, "--namespace", "leasehold-system", "--set", values))
         return {f"{each['kind']}/{each['metadata']['name']}": each for each in documents if each}
 
     return render
@@ -76,6 +76,15 @@ def test_custom_resources_follow_their_definitions(render, yaml):
         model = getattr(importlib.import_module(f"cloudcoil.models.{MODULES[resource['apiVersion']]}"), resource["kind"])
         # The classes drop unknown keys, so the comparison finds misspelled ones.
         assert model.model_validate(resource).model_dump(mode="json", by_alias=True, exclude_unset=True) == resource
+
+
+def test_certificate_and_helm_test_have_the_endpoint_of_the_guide(render):
+    objects = render(EVERYTHING)
+    endpoint = re.search(r"LEASEHOLD_ENDPOINTS, value: ([\w.-]+)", block(PAGE, "kind: DaemonSet"))[1]
+    assert objects[f"Service/{endpoint.split('.')[0]}"]["spec"]["clusterIP"] == "None"
+    assert endpoint in re.search(r"--host '(.*)'", block(PAGE, "cert create"))[1].split(",")
+    assert endpoint in objects["Certificate/leasehold"]["spec"]["dnsNames"]
+    assert endpoint in objects["Pod/leasehold-test"]["spec"]["containers"][0]["args"]
 
 
 def test_own_issuer_replaces_the_ca(render):

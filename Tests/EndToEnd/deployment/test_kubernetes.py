@@ -10,11 +10,13 @@ import time
 import pytest
 
 from harness.deployment import PACKAGING, succeed
-from harness.helm import NODES, TIMEOUT, Holders, Release, image_tag, local_cluster
-from harness.timing import wait_for
+from harness.helm import NODES, TIMEOUT, Holders, LocalPod, Release, Runs, image_tag, local_cluster
+from harness.timing import say, wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.kubernetes, pytest.mark.timeout(1500)]
 
+#: Seconds after which a holder without renewals has lost its lease, and Kubernetes has noticed its exit.
+LONGER_THAN_TTL = 20
 #: Stands in for a definition of the Prometheus operator. test_chart.py checks the objects against the real schemas.
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1
@@ -164,6 +166,33 @@ def test_upgrade_to_the_next_level_and_rollback(release, holders, next_tag):
     holders.check()
 
 
+def test_run_keeps_its_command_when_the_leader_is_silent_and_when_all_pods_move(release, holders):
+    def addresses():
+        return {pod["status"]["podIP"] for pod in release.pods().values()}
+
+    runs = Runs(release)
+    for fault in (LocalPod.frozen, LocalPod.unplugged):
+        (leader,) = [node for node in release.wait_until_settled(3)["nodes"] if node["role"] == "leader"]
+        pod = LocalPod(release.pods()[leader["peer_address"].split(".")[0]])
+        if pod.pid is None:
+            pytest.skip("needs pods that run on this machine")
+        connections = sum(address in runs.addresses for address in pod.client_addresses())
+        say(f"{runs.count} runs have {connections} connections to the leader before it is {fault.__name__}")
+        assert connections > 0, "the fault would affect no run"
+        with fault(pod):
+            time.sleep(LONGER_THAN_TTL)
+        assert runs.ended() == 0, f"commands were ended while the leader was {fault.__name__}"
+
+    release.wait_until_settled(3)
+    before, began = addresses(), time.monotonic()
+    release.shell("kubectl rollout restart statefulset/leasehold; kubectl rollout status statefulset/leasehold")
+    say(f"the rolling restart took {time.monotonic() - began:.0f} s")
+    assert not addresses() & before, "a pod has kept its address"
+    time.sleep(LONGER_THAN_TTL)
+    assert runs.ended() == 0, "commands were ended by the rolling restart"
+    holders.check()
+
+
 def test_drain_of_each_machine(release, holders):
     before, members = uids(release), identities(release.status())
     for pod in sorted(members):
@@ -252,7 +281,7 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
     holders.check()
 
     lose_volumes(release, lost)
-    # The Service leads to no pod now. A minute is longer than the DNS cache, and than any wait of the automation.
+    # Ask each pod alone, and all together. A minute is longer than the DNS cache, and than any wait of the automation.
     addresses = [f"{pod['status']['podIP']}:7401" for pod in release.pods().values()]
     endpoints = itertools.cycle([*addresses, ",".join(addresses)])
     end = time.monotonic() + 60

@@ -8,6 +8,7 @@ import re
 import secrets
 import shlex
 import shutil
+import signal
 import subprocess
 import tempfile
 import threading
@@ -110,6 +111,10 @@ class Release:
         else:
             self.shell("kubectl rollout status statefulset/leasehold")
 
+    def worker_manifest(self):
+        """The DaemonSet of the guide, with the image under test."""
+        return re.sub(r"registry.example.com/leasehold:\S+", f"localhost/leasehold:{self.tag}", self.text("kind: DaemonSet"))
+
     def scale(self, replicas, flags="--wait"):
         self.follow("replicas=5", {"replicas=5 --wait": f"replicas={replicas} {flags}"})
 
@@ -181,6 +186,79 @@ def restarts(pod):
     return sum(container["restartCount"] for container in pod["status"].get("containerStatuses", []))
 
 
+class LocalPod:
+    """The process and the network of a pod, if this machine runs it. Needs root."""
+
+    def __init__(self, pod):
+        container = pod["status"]["containerStatuses"][0]["containerID"].split("//")[1]
+        #: None if the pod runs on another machine.
+        self.pid = None
+        for process in pathlib.Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if container in (process / "cgroup").read_text() and b"\0serve\0" in (process / "cmdline").read_bytes():
+                    self.pid = int(process.name)
+
+    def _run(self, *command):
+        return succeed(["nsenter", f"--net=/proc/{self.pid}/ns/net", *command])
+
+    def client_addresses(self):
+        """The remote IP address of each connection to the client port."""
+        lines = self._run("ss", "--no-header", "--tcp", "--numeric", "state", "established", "sport = :7401").splitlines()
+        return [re.search(r"([\d.]+)\]?:\d+$", line.strip())[1] for line in lines]
+
+    @contextlib.contextmanager
+    def frozen(self):
+        os.kill(self.pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            os.kill(self.pid, signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def unplugged(self):
+        """Drops all packets from and to the pod."""
+        for hook in ("input", "output"):
+            self._run("nft", f"table inet faults {{ chain {hook} {{ type filter hook {hook} priority 0; policy drop; }}; }}")
+        try:
+            yield
+        finally:
+            self._run("nft", "delete table inet faults")
+
+
+class Runs:
+    """Several `leasehold run` with default settings on each machine, with the endpoint and the identity of the guide's clients.
+
+    Each has a container of its own, which exits if the command is ended.
+    """
+
+    _PER_MACHINE = 6
+
+    def __init__(self, release):
+        self._release = release
+        (release.folder / "runs.yaml").write_text(release.worker_manifest().replace(": worker}", ": runs}"))
+        daemon_set = json.loads(release.shell("kubectl create -f runs.yaml --dry-run=client -o json"))
+        pod = daemon_set["spec"]["template"]["spec"]
+        pod["containers"] = [self._container(pod["containers"][0], number) for number in range(self._PER_MACHINE)]
+        (release.folder / "runs.json").write_text(json.dumps(daemon_set))
+        release.shell("kubectl apply -f runs.json; kubectl rollout status daemonset/runs --timeout 2m")
+        pods = release.pods("app=runs")
+        self.addresses = {pod["status"]["podIP"] for pod in pods.values()}
+        self.count = len(pods) * self._PER_MACHINE
+        listing = f"kubectl exec {next(iter(pods))} -- leasehold list services/runs/ -o jsonl"
+        wait_for(lambda: len(release.run(listing)[1].splitlines()) == self.count, TIMEOUT, "a lease for each run", 2)
+
+    @staticmethod
+    def _container(template, number):
+        # The image has no other program. This gateway has no clients and no nodes, and only keeps running.
+        command = f"leasehold gateway --endpoints 127.0.0.1:9 --listen-http 127.0.0.1:{7700 + number}"
+        return template | {"name": f"run-{number}", "args": f"run services/runs/$(POD)/{number} -- {command}".split()}
+
+    def ended(self):
+        """How many have lost their command."""
+        statuses = [status for pod in self._release.pods("app=runs").values() for status in pod["status"]["containerStatuses"]]
+        return sum(status["restartCount"] > 0 or "running" not in status["state"] for status in statuses)
+
+
 class Holders:
     """The clients of the guide: a pod on each machine that holds a lease of 15 s, and that drains do not evict."""
 
@@ -188,9 +266,7 @@ class Holders:
         self._release = release
         with release.administrator():
             release.follow("cert client certs worker")
-        image = f"localhost/leasehold:{release.tag}"
-        manifest = re.sub(r"registry.example.com/leasehold:\S+", image, release.text("kind: DaemonSet"))
-        (release.folder / "worker.yaml").write_text(manifest)
+        (release.folder / "worker.yaml").write_text(release.worker_manifest())
         release.shell("kubectl apply -f worker.yaml; kubectl rollout status daemonset/worker --timeout 2m")
         self._pods = list(release.pods("app=worker"))
         self.tokens = self.wait_for_tokens()

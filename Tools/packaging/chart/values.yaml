@@ -18,7 +18,7 @@ tls:
     enabled: false
     # The name and kind of an issuer whose CA has the URI leasehold:authority. Default: cert-manager creates such a CA.
     issuerRef: {}
-    # Names for HTTP clients, beside those of the Service and the pods.
+    # Names for HTTP clients, beside those of the Services and the pods.
     dnsNames: []
 
 storage:

@@ -5,9 +5,14 @@
 {{- $name -}}
 {{- end }}
 
+{{/* The name of the headless Service, which has the addresses of all nodes. It is the endpoint of clients. */}}
+{{- define "leasehold.endpoint" -}}
+{{ include "leasehold.name" . }}-nodes.{{ .Release.Namespace }}.svc
+{{- end }}
+
 {{/* A node's name is the name of its pod, a dot, and this domain. */}}
 {{- define "leasehold.domain" -}}
-{{ include "leasehold.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "leasehold.endpoint" . }}.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{- define "leasehold.secretName" -}}

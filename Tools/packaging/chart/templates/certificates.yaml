@@ -1,7 +1,8 @@
 {{- $name := include "leasehold.name" . }}
 {{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
 {{- $hosts := list "localhost" $name $service (printf "%s.%s" $service .Values.clusterDomain) }}
-{{- $hosts = append $hosts (printf "*.%s" (include "leasehold.domain" .)) }}
+{{- $domain := include "leasehold.domain" . }}
+{{- $hosts = concat $hosts (list (printf "%s-nodes" $name) (include "leasehold.endpoint" .) $domain (printf "*.%s" $domain)) }}
 {{- with .Values.tls.certManager }}
 {{- if .enabled }}
 {{- if not .issuerRef }}

@@ -1,4 +1,4 @@
-# The address for clients. It leads to nodes that are ready.
+# One address that leads to the nodes that are ready. It is for clients that cannot change nodes by themselves, such as curl.
 apiVersion: v1
 kind: Service
 metadata: {{- include "leasehold.metadata" (list . "") | nindent 2 }}
@@ -9,7 +9,8 @@ spec:
     - {name: client, port: 7401, targetPort: client}
     - {name: https, port: 7601, targetPort: https}
 ---
-# Gives each node its name. Nodes must find each other before they are ready, and while they stop.
+# The endpoint of Leasehold's own clients: its name has the addresses of all nodes.
+# It also gives each node its name. Nodes must find each other before they are ready, and while they stop.
 apiVersion: v1
 kind: Service
 metadata: {{- include "leasehold.metadata" (list . "-nodes" (dict "app.kubernetes.io/component" "node")) | nindent 2 }}

@@ -1,4 +1,4 @@
-# `helm test` reaches the cluster through its Service, and fails if `status` shows any problem.
+# `helm test` reaches the cluster at the endpoint of clients, and fails if `status` shows any problem.
 apiVersion: v1
 kind: Pod
 metadata: {{- include "leasehold.metadata" (list . "-test" (dict "app.kubernetes.io/component" "test")) | nindent 2 }}
@@ -11,7 +11,7 @@ spec:
   containers:
     - name: status
       {{- include "leasehold.container" . | nindent 6 }}
-      args: [status, --check, --tls, /tls, --endpoints, "{{ include "leasehold.name" . }}:7401"]
+      args: [status, --check, --tls, /tls, --endpoints, "{{ include "leasehold.endpoint" . }}"]
       resources:
         requests: {cpu: 50m, memory: 64Mi}
         limits: {memory: 128Mi}

@@ -8,7 +8,7 @@ import pytest
 from harness.access import write_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.fleet import Fleet, SlowNodes, disk_stalls, relative_speed
+from harness.fleet import ENDPOINT_FORMS, Fleet, SlowNodes, disk_stalls, fleet_line, relative_speed
 from harness.secure_cluster import SecureCluster
 from harness.timing import say, wait_for
 
@@ -16,10 +16,10 @@ from harness.timing import say, wait_for
 SECONDS_BETWEEN_KILLS = 45
 
 
-def worker(cluster):
+def worker(cluster, form="list"):
     """The command line of an ordinary client that may hold the leases of a benchmark."""
     cluster.admin.value(None, "rule", "set", write_rules(cluster.stage, "client/worker hold bench/\n"))
-    return cluster.line(cluster.client_identity("worker"))
+    return fleet_line(cluster, form, LEASEHOLD_TLS=cluster.client_identity("worker"))
 
 
 def leader_changes(cluster):
@@ -101,12 +101,13 @@ def test_watch_benchmark_reports_why_it_cannot_begin(stage):
 @pytest.mark.alone
 @pytest.mark.timeout(900)
 @pytest.mark.skipif(os.geteuid() != 0, reason="control groups need root")
-def test_tls_clients_lose_no_lease_on_slow_nodes(stage):
+@pytest.mark.parametrize("form", ENDPOINT_FORMS)
+def test_tls_clients_lose_no_lease_on_slow_nodes(stage, form):
     # With a tenth of a core, the nodes can restore all second connections between two kills.
     clients, kills = round(1_500 * relative_speed(stage)), 3
-    cluster = SecureCluster(stage)
+    cluster = SecureCluster(stage, same_ports=True)
     with SlowNodes(cluster, 0.1) as nodes:
-        fleet = Fleet(worker(cluster), clients, "15s")
+        fleet = Fleet(worker(cluster, form), clients, "15s")
         time.sleep(SECONDS_BETWEEN_KILLS)
         with disk_stalls(cluster.directory) as stalls:
             elections = kill_leaders(cluster, kills, SECONDS_BETWEEN_KILLS, nodes.start)
@@ -119,12 +120,15 @@ def test_tls_clients_lose_no_lease_on_slow_nodes(stage):
 @pytest.mark.nightly
 @pytest.mark.alone
 @pytest.mark.timeout(600)
-def test_as_many_clients_as_the_machine_can_run_lose_no_lease(stage):
+@pytest.mark.parametrize("form", ENDPOINT_FORMS)
+def test_as_many_clients_as_the_machine_can_run_lose_no_lease(stage, form):
+    if form == "one_name" and os.geteuid() != 0:
+        pytest.skip("a hosts file of its own needs root")
     # All clients have one address. Beyond 14,000 connections to one node, Linux searches long for each free port.
     clients = min(30_000, round(7_500 * len(os.sched_getaffinity(0)) * relative_speed(stage)))
-    cluster = Cluster(stage, "fleet", nodes=5)
+    cluster = Cluster(stage, "fleet", nodes=5, same_ports=True)
     cluster.start()
-    fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), clients, "15s")
+    fleet = Fleet(fleet_line(cluster, form), clients, "15s")
     elections = kill_leaders(cluster, 1, 20)
     fleet.check_headroom()
     report = fleet.stop()

@@ -7,12 +7,12 @@ import time
 import pytest
 
 from harness.cluster import Cluster
-from harness.command_line import CommandLine
-from harness.fleet import HTTPFleet, SlowNodes, relative_speed
+from harness.fleet import ENDPOINT_FORMS, NAME, HTTPFleet, SlowNodes, fleet_line, relative_speed
 from harness.gateway import paused
 from harness.load_plot import held_leases_svg
 from harness.secure_cluster import SecureCluster
 from harness.timing import say, wait_for
+from harness.tls import create
 
 pytestmark = [
     pytest.mark.nightly,
@@ -34,15 +34,20 @@ def speed(module_stage):
     return speed
 
 
+@pytest.fixture(params=ENDPOINT_FORMS)
+def form(request):
+    return request.param
+
+
 @pytest.fixture
 def nodes(stage):
-    with SlowNodes(Cluster(stage, "overload", http=True), 0.5) as nodes:
+    with SlowNodes(Cluster(stage, "overload", http=True, same_ports=True, http_host=NAME), 0.5) as nodes:
         yield nodes
 
 
 @pytest.fixture
-def line(stage, nodes):
-    return CommandLine(stage.binary, nodes.cluster.endpoints)
+def line(nodes, form):
+    return fleet_line(nodes.cluster, form)
 
 
 @pytest.fixture
@@ -91,10 +96,12 @@ def test_fleet_that_starts_at_once_holds_within_a_minute(nodes, line, speed):
     say(f"all hold after {HTTPFleet(line, round(CAPACITY / 2 * speed), seconds=1).await_all(60):.0f} s")
 
 
-def test_fleet_with_tls_starts_at_once_without_a_loss(stage, speed):
-    cluster = SecureCluster(stage, http=True)
+def test_fleet_with_tls_starts_at_once_without_a_loss(stage, speed, form):
+    create(stage, "certs", "--host", NAME)
+    cluster = SecureCluster(stage, http=True, same_ports=True)
     with SlowNodes(cluster, TLS_CORES):
-        fleet = HTTPFleet(cluster.line(cluster.client_identity("worker")), round(TLS_CAPACITY / 2 * speed), seconds=2)
+        line = fleet_line(cluster, form, LEASEHOLD_TLS=cluster.client_identity("worker"))
+        fleet = HTTPFleet(line, round(TLS_CAPACITY / 2 * speed), seconds=2)
         # A client needs four handshakes of 3 ms, and the nodes spend up to three quarters of their time on them.
         handshake_seconds = TLS_CAPACITY / 2 * 4 * 0.003 / (3 * TLS_CORES * 0.75)
         say(f"all hold after {fleet.await_all(60 + handshake_seconds):.0f} s")
@@ -102,7 +109,7 @@ def test_fleet_with_tls_starts_at_once_without_a_loss(stage, speed):
         assert fleet.lost == 0
 
 
-def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders):
+def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders, form):
     """With a path in HELD_LEASES_PLOT, it writes the plot of the manual."""
     capacity, fleets, points = 2 * holders.clients, [holders], [(0.5, 0.5, 0.5)]
     for quarters in range(3, 9):
@@ -113,7 +120,7 @@ def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders):
             assert held >= capacity / 2
         say(f"load {quarters / 4}: {held} hold; the {holders.clients} earliest clients have lost {holders.lost} leases")
         points.append((quarters / 4, held / capacity, holders.held / capacity))
-    if path := os.environ.get("HELD_LEASES_PLOT"):
+    if form == "list" and (path := os.environ.get("HELD_LEASES_PLOT")):
         pathlib.Path(path).write_text(held_leases_svg(points))
     wait_for(lambda: "(overloaded)" in line.run("status")[1], 30, "the problem overloaded", interval=1)
     for fleet in fleets[1:]:

@@ -24,11 +24,11 @@ class Node:
     def __init__(self, cluster, number):
         self.cluster, self.id = cluster, number
         # Certificates tell nodes apart by their hosts.
-        self.machine = cluster.lan.add() if cluster.lan else Machine(f"127.0.0.{number if cluster.identity else 1}")
+        has_own_host = cluster.identity or cluster.same_ports
+        self.machine = cluster.lan.add() if cluster.lan else Machine(f"127.0.0.{number if has_own_host else 1}")
         self.host = self.machine.address
-        self.client_address, self.peer_address, self.http_address = (
-            f"{self.host}:{cluster.base + offset + number}" for offset in (0, 100, 200)
-        )
+        port = cluster.base + (1 if cluster.same_ports else number)
+        self.client_address, self.peer_address, self.http_address = (f"{self.host}:{port + offset}" for offset in (0, 100, 200))
         self.config = f"{cluster.directory}/{number}.conf"
         self.data = f"{cluster.directory}/{number}"
         self.log = f"{cluster.directory}/{number}.log"
@@ -72,6 +72,12 @@ class Node:
                 start_new_session=True,
             )
         self.starts += 1
+
+    @property
+    def tls_folder(self):
+        """None without TLS."""
+        folder = self.cluster.options.get("tls")
+        return folder and self._text(folder)
 
     @property
     def is_running(self):
@@ -131,14 +137,28 @@ class Cluster:
 
     With `identity`, a certificate folder, its statuses are read over TLS. With `http`, its nodes serve HTTP. With
     `lan`, each node has a machine of its own. With an identity, `init` also grants `rule`, unless that is None.
-    Only a test in a network namespace may choose the `base` of the ports.
+    Only a test in a network namespace may choose the `base` of the ports. With `same_ports`, the nodes differ only in their
+    hosts, so that one name can stand for all.
     """
 
     #: Added to the environment of the nodes. This saves three seconds for each cluster.
     variables = {"LEASEHOLD_SERVE_INIT_AT_ONCE_FOR_TESTS": "1"}
 
-    def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, rule="client/* hold", base=None, **options):
+    def __init__(
+        self,
+        stage,
+        name,
+        nodes=3,
+        identity=None,
+        http=False,
+        lan=None,
+        rule="client/* hold",
+        base=None,
+        same_ports=False,
+        **options,
+    ):
         self.identity, self.http, self.lan, self.rule = identity, http, lan, rule
+        self.same_ports = same_ports
         self.binary = stage.binary
         self.options = {key.replace("_", "-"): value for key, value in options.items()}
         self.base = base or free_base()

@@ -81,15 +81,15 @@ NEGATIVE_ANSWERS = {"get": 66, "status": 69}
 
 
 class CommandLine:
-    """Runs commands against a cluster."""
+    """Runs commands against a cluster. `prefix` is a command that runs them, such as that of `Names`."""
 
-    def __init__(self, binary, endpoints, **environment):
-        self.binary = binary
+    def __init__(self, binary, endpoints, prefix=(), **environment):
+        self.binary, self.prefix = binary, prefix
         self.environment = dict(os.environ, LEASEHOLD_ENDPOINTS=endpoints, **environment)
 
     def run(self, *words, seconds=30):
         """Runs a command. Returns its exit status, standard output and standard error."""
-        return processes.run([self.binary, *words], seconds, env=self.environment)
+        return processes.run([*self.prefix, self.binary, *words], seconds, env=self.environment)
 
     def value(self, keys, *words, seconds=30):
         """Returns the JSON result of a command, which must have exactly these keys in this order."""

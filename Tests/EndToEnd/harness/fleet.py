@@ -15,6 +15,7 @@ import time
 from harness import libraries, processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.network import Names
 from harness.timing import wait_for
 
 #: One process needs three file descriptors for each of its clients.
@@ -25,6 +26,20 @@ STALL_SECONDS = 0.2
 REFERENCE_RENEWALS_PER_PROCESSOR_SECOND = 75_000
 NO_VERDICT = "no verdict: the clients lack processor time"
 
+#: What the clients of a fleet get as their endpoints.
+ENDPOINT_FORMS = ["list", "one_name"]
+#: Nodes without TLS need it in `--http-host`.
+NAME = "nodes.example"
+
+
+def fleet_line(cluster, form, **environment):
+    """The command line of a fleet, with a form of `ENDPOINT_FORMS`. The name needs root, and a cluster with `same_ports`."""
+    if form == "list":
+        return CommandLine(cluster.binary, cluster.endpoints, **environment)
+    # All clients get the addresses in the same order, so the resolver does not spread them.
+    names = Names(cluster.directory, *(f"{node.host} {NAME}" for node in cluster.nodes.values()))
+    return CommandLine(cluster.binary, f"{NAME}:{cluster.base + 1}", names.prefix, **environment)
+
 
 class Fleet:
     """Clients that hold one lease each. It returns when all hold theirs."""
@@ -34,7 +49,7 @@ class Fleet:
         for first in range(0, clients, CLIENTS_PER_PROCESS):
             flags = ["--connections", str(min(CLIENTS_PER_PROCESS, clients - first)), "--ttl", ttl, "--timeout", "60s"]
             bench = processes.start(
-                [line.binary, "bench", "fleet", *flags, "--duration", "86400s", "-o", "json"],
+                [*line.prefix, line.binary, "bench", "fleet", *flags, "--duration", "86400s", "-o", "json"],
                 env=line.environment,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,
@@ -80,7 +95,7 @@ class HTTPFleet:
         for first in range(0, clients, self._CLIENTS_PER_PROCESS):
             count = min(self._CLIENTS_PER_PROCESS, clients - first)
             process = processes.start(
-                [program, f"-count={count}", f"-network={next(self._networks)}", f"-start={seconds}s"],
+                [*line.prefix, program, f"-count={count}", f"-network={next(self._networks)}", f"-start={seconds}s"],
                 env=line.environment | {"GOGC": "300", "GOMAXPROCS": "1"},
                 stdout=subprocess.PIPE,
             )

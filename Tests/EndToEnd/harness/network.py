@@ -103,7 +103,7 @@ class LAN:
 
 
 class Names:
-    """Host names for the programs that `prefix` starts. Create it inside `isolated()`, where no name server runs."""
+    """Host names for the programs that `prefix` starts. An `outage` needs `isolated()`, where no name server runs."""
 
     def __init__(self, directory, *lines):
         self._hosts, resolver = pathlib.Path(directory, "hosts"), pathlib.Path(directory, "resolv.conf")

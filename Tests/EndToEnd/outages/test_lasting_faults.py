@@ -1,20 +1,30 @@
 """A healthy majority serves during faults that do not end. Nodes and holders have their default settings."""
 
-import itertools
+import contextlib
 import time
-import uuid
 
 import pytest
 
-from harness import libraries, outages, processes
+from harness import outages, processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.driver import Driver
+from harness.default_clients import (
+    DEFAULT_TTL,
+    KINDS,
+    LIBRARIES,
+    LONGEST_WAIT,
+    DefaultClients,
+    ask_for_free_lease,
+    check_first_grants,
+    longest_waits,
+)
+from harness.network import Names
 from harness.slow_disks import SlowDisks
 from harness.timing import boot_time, milliseconds, say, wait_for
 
-DEFAULT_TTL = 15
-LONGEST_WAIT = 6
+LONGEST_WAIT_WITH_LIST = 6
+#: Each has the addresses of all nodes.
+NAMES = ["from1.example", "from2.example", "from3.example"]
 
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(240)]
 
@@ -24,7 +34,7 @@ class Scene:
 
     def __init__(self, stage, lan):
         self.lan, self.disks = lan, SlowDisks(stage.directory)
-        self.cluster = Cluster(stage, "lan", http=True, lan=lan, insecure=True)
+        self.cluster = Cluster(stage, "lan", http=True, lan=lan, insecure=True, same_ports=True, http_host=",".join(NAMES))
         self.machines = {number: node.machine for number, node in self.cluster.nodes.items()}
         for number in self.cluster.nodes:
             self.start(number)
@@ -63,34 +73,38 @@ def scene(stage, lan):
     outages.heal(scene, lan)
 
 
+@pytest.fixture
+def clients(stage):
+    with contextlib.closing(DefaultClients(stage)) as clients:
+        yield clients
+
+
 @pytest.mark.parametrize("faults", outages.OUTAGES.values(), ids=outages.OUTAGES)
 @pytest.mark.alone
-def test_leases_are_granted_and_kept(stage, scene, faults):
-    addresses = [node.client_address for node in scene.cluster.running]
-    # Each node is the first endpoint of one holder.
-    drivers = [
-        Driver(
-            libraries.library("threads"),
-            f"{stage.directory}/holder{first}.log",
-            {"LEASEHOLD_ENDPOINTS": ",".join(addresses[first:] + addresses[:first])},
-        )
-        for first in range(3)
-    ]
-    tenures = [driver.hold(f"held/{number}", ttl=DEFAULT_TTL).started() for number, driver in enumerate(drivers)]
+def test_leases_are_granted_and_kept(stage, scene, clients, faults):
+    nodes = scene.cluster.running
+    # Each node comes first in one list, and in the addresses of one name.
+    orders = [nodes[first:] + nodes[:first] for first in range(3)]
+    lists = [",".join(node.client_address for node in order) for order in orders]
+    prefix = Names(stage.directory, *(f"{node.host} {name}" for name, order in zip(NAMES, orders) for node in order)).prefix
+    names = [f"{name}:{scene.cluster.base + 1}" for name in NAMES]
+
+    holders = {f"threads at {endpoints}": clients.hold("threads", endpoints) for endpoints in lists}
+    holders |= {f"{kind} at {name}": clients.hold(kind, name, prefix) for kind in KINDS for name in names}
+    newcomers = {f"{kind} at {name}": clients.start(kind, name, prefix) for kind in LIBRARIES for name in names}
+    tenures = {holder: call.started() for holder, call in holders.items()}
+
     scene.begin(faults)
-    grants = [boot_time()]
-    while boot_time() < grants[0] + DEFAULT_TTL + 5:
-        if scene.exit_status("acquire", f"new/{uuid.uuid4()}", "--timeout", f"{LONGEST_WAIT}s") == 0:
-            grants.append(boot_time())
-        time.sleep(0.1)
-    longest = max(later - earlier for earlier, later in itertools.pairwise([*grants, boot_time()]))
-    say(f"the longest wait was {milliseconds(longest)}")
-    assert longest <= LONGEST_WAIT
-    for tenure in tenures:
-        tenure.check_held()
+    first_calls = {newcomer: ask_for_free_lease(driver) for newcomer, driver in newcomers.items()}
+    lines = [scene.line, *(CommandLine(stage.binary, name, prefix) for name in names)]
+    with_list, *with_names = longest_waits(lines, DEFAULT_TTL + 5)
+    say(f"the longest wait was {milliseconds(with_list)} with the list, and {milliseconds(max(with_names))} with one name")
+    lost = [holder for holder, tenure in tenures.items() if not tenure.is_working]
+    assert not lost, f"leases were lost: {', '.join(lost)}"
+    assert with_list <= LONGEST_WAIT_WITH_LIST
+    assert max(with_names) <= LONGEST_WAIT
+    check_first_grants(first_calls)
     assert scene.exit_status("status", "--check") != 0, "status finds no problem"
-    for driver in drivers:
-        driver.kill()
 
 
 @pytest.mark.parametrize(

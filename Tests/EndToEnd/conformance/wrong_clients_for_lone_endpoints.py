@@ -13,6 +13,12 @@ WRONG_CLIENTS_FOR_LONE_ENDPOINTS = [
         [FIRST_ADDRESS],
     ),
     WrongClient(
+        "rule05_repeats_its_handshakes_at_one_name",
+        "rule05_one_name_loads_slow_nodes_no_more_than_a_list",
+        "more than a list",
+        [(REQUESTS, "= endpoint in request.suspect_endpoints", "= self._has_lone_endpoint and not is_first")],
+    ),
+    WrongClient(
         "rule16_watches_at_the_first_address_of_a_name",
         "rule16_watch_of_one_name_leaves_a_failed_node",
         "timeout after 40 s: the event",

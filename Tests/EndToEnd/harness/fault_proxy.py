@@ -7,6 +7,7 @@ import math
 import random
 import re
 import socket
+import ssl
 import struct
 import threading
 import time
@@ -76,7 +77,8 @@ def response(status, body, *fields, connection="close"):
 class FaultProxy:
     """Listens at `host`, with the port of each node.
 
-    `rule` is called with each request, on the proxy's thread, and returns its fault or None.
+    `rule` is called with each request, on the proxy's thread, and returns its fault or None. If the cluster has TLS, the proxy
+    shows clients the certificate of each node, and shows the nodes that of the cluster's administrator.
     """
 
     def __init__(self, host, cluster, is_native):
@@ -88,6 +90,7 @@ class FaultProxy:
         self.connections = []
         self._targets = {id: node.client_address if is_native else node.http_address for id, node in cluster.nodes.items()}
         self.addresses = [f"{host}:{target.split(':')[1]}" for target in self._targets.values()]
+        self._cluster = cluster
         self._silent_nodes, self._is_resetting = frozenset(), False
         self._client_writers, self._tasks = set(), set()
         self._loop = asyncio.new_event_loop()
@@ -171,7 +174,22 @@ class FaultProxy:
         def accept(reader, writer):
             self._spawn(self._serve(node, reader, writer))
 
-        return await asyncio.start_server(accept, *address.split(":"), backlog=4096)
+        tls = self._tls_context(ssl.PROTOCOL_TLS_SERVER, self._cluster.nodes[node].tls_folder)
+        return await asyncio.start_server(accept, *address.split(":"), backlog=4096, ssl=tls)
+
+    def _tls_context(self, side, folder):
+        if not self._cluster.identity:
+            return None
+        context = ssl.SSLContext(side)
+        context.load_verify_locations(f"{folder}/ca.crt")
+        context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
+        context.set_alpn_protocols(["leasehold-client" if self.is_native else "http/1.1"])
+        return context
+
+    async def _connect(self, target):
+        return await asyncio.open_connection(
+            *target.split(":"), ssl=self._tls_context(ssl.PROTOCOL_TLS_CLIENT, self._cluster.identity)
+        )
 
     async def _close(self):
         for server in self._servers:
@@ -195,7 +213,7 @@ class FaultProxy:
         self._client_writers.add(client_writer)
         try:
             with contextlib.suppress(OSError):
-                node_reader, node_writer = await asyncio.open_connection(*self._targets[node].split(":"))
+                node_reader, node_writer = await self._connect(self._targets[node])
                 with contextlib.closing(node_writer):
                     faults = []
                     self._spawn(self._pass_responses(node, node_reader, client_writer, faults))
@@ -231,7 +249,7 @@ class FaultProxy:
         if self.is_native:
             return writer.is_closing() or writer.write(data)
         with contextlib.suppress(OSError):
-            reader, writer = await asyncio.open_connection(*random.choice(list(self._targets.values())).split(":"))
+            reader, writer = await self._connect(random.choice(list(self._targets.values())))
             with contextlib.closing(writer):
                 writer.write(data)
                 await reader.read(1)
@@ -274,7 +292,8 @@ async def _wait(delay):
 
 
 def _reset(writer):
-    with contextlib.suppress(OSError):
+    # A closed TLS transport has no socket.
+    with contextlib.suppress(OSError, AttributeError):
         writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     writer.transport.abort()
 

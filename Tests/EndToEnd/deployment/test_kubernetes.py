@@ -15,6 +15,7 @@ from harness.timing import say, wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.kubernetes, pytest.mark.timeout(1500)]
 
+DNS_CACHE_SECONDS = 30
 #: Seconds after which a holder without renewals has lost its lease, and Kubernetes has noticed its exit.
 LONGER_THAN_TTL = 20
 #: Stands in for a definition of the Prometheus operator. test_chart.py checks the objects against the real schemas.
@@ -62,7 +63,7 @@ def kubeconfig(request):
             succeed([*shlex.split(load), archive], TIMEOUT)
         yield os.environ["KUBECONFIG"]
     elif os.geteuid() == 0 and os.path.isdir("/sys/fs/cgroup/cpuacct"):
-        with local_cluster(30 if request.param == "dns_cache" else 0, archives()) as path:
+        with local_cluster(DNS_CACHE_SECONDS if request.param == "dns_cache" else 0, archives()) as path:
             yield path
     else:
         pytest.skip("needs root and cgroup v1, or a cluster in KUBECONFIG")
@@ -186,7 +187,9 @@ def test_run_keeps_its_command_when_the_leader_is_silent_and_when_all_pods_move(
     release.wait_until_settled(3)
     before, began = addresses(), time.monotonic()
     release.shell("kubectl rollout restart statefulset/leasehold; kubectl rollout status statefulset/leasehold")
-    say(f"the rolling restart took {time.monotonic() - began:.0f} s")
+    seconds = time.monotonic() - began
+    say(f"the rolling restart took {seconds:.0f} s")
+    assert seconds > DNS_CACHE_SECONDS, "a DNS cache could have only addresses that are gone"
     assert not addresses() & before, "a pod has kept its address"
     time.sleep(LONGER_THAN_TTL)
     assert runs.ended() == 0, "commands were ended by the rolling restart"

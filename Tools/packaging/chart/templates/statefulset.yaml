@@ -7,6 +7,9 @@ spec:
   replicas: {{ .Values.replicas }}
   # No node is ready before a majority runs, and a new cluster needs all. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
+  # An update gives every pod a new address, and DNS caches keep the old ones for 30 s. With this pause after each pod,
+  # clients learn a new address before the last old one is gone.
+  minReadySeconds: 15
   selector:
     matchLabels: {{- include "leasehold.nodeLabels" . | nindent 6 }}
   template:

@@ -127,7 +127,8 @@ def test_install_and_init_are_the_only_commands(prepared):
     assert prepared.status()["voters"] == 3
     assert "Succeeded" in prepared.follow("helm test")
     assert len({pod["spec"]["nodeName"] for pod in prepared.pods().values()}) == 3
-    assert [node["protection"] for node in prepared.wait_until_settled(3)["nodes"]] == ["tls"] * 3
+    # `status` asks each node by name, and a DNS cache can remember that the name did not exist yet.
+    wait_for(lambda: [node["protection"] for node in prepared.wait_until_settled(3)["nodes"]] == ["tls"] * 3, TIMEOUT, "TLS", 2)
     with prepared.administrator():
         prepared.follow("export LEASEHOLD_")
         assert "\nleasehold_voters 3\n" in prepared.follow("cert client certs prometheus")

@@ -22,7 +22,7 @@ struct EventTests {
         .bodyStillRunning(loss), .releaseFailed(name: "jobs/a", token: token, .unknown(.timedOut)),
         .requestCompleted(.get, .microseconds(1_250), nil), .connected(address: "n1:7401"),
         .disconnected(address: "n1:7401"), .connectFailed(address: "n1:7401"), .clusterChanged(from: "1", to: "2"),
-        .identityExpires("the certificate expires"), .eventsDropped(3),
+        .identityExpires("the certificate expires"), .fileUnusable("tls.key is empty"), .eventsDropped(3),
         .waitingForOwnLease(name: "jobs/a", token: token),
         .registered(name: "services/a", claimID: Lease.ClaimID(rawValue: 7), token: token, remaining: .seconds(9)),
     ]

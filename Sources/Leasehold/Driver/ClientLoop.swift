@@ -43,9 +43,10 @@ package struct ClientLoop: ~Copyable {
     package var certificates: DialCertificates?
     /// The secret that identifies the clients instead of a certificate, if there is one.
     private var credential: CredentialFile?
-    /// Logs the warning of a node, at most once an hour. It must not block.
-    package var warn: (String) -> Void = { StandardStream.error.writeNonblocking("leasehold: \(printable($0))\n") }
-    private var nextWarning = MonotonicTime.zero
+    /// Logs a warning about the client's certificate or credential. It must not block.
+    package var warn: (LeaseClient.Event) -> Void = { StandardStream.error.writeNonblocking("leasehold: \($0)\n") }
+    private var nextExpiryWarning = MonotonicTime.zero
+    private var nextFileWarning = MonotonicTime.zero
     /// The sockets.
     package var loop: ConnectionLoop
     /// Ends a long wait on time, even if the machine was suspended: the loss of a lease must be reported at once (trap
@@ -265,6 +266,7 @@ package struct ClientLoop: ~Copyable {
             guard let owner = owner(of: connection) else { return loop.abort(connection) }
             scheduleTurn(of: owner.core)
             let proof = (credential?.nextConnection()).map { IdentityProof.credential($0) }
+            warnOfUnusableFiles(now: now)
             guard proof == nil || loop.isPrivate(connection) else {
                 // Nothing was sent. Others on the network could read the credential.
                 owners[connection.slot] = nil
@@ -283,9 +285,9 @@ package struct ClientLoop: ~Copyable {
         case .received(let connection):
             guard let owner = owner(of: connection) else { return }
             Self.receive(connection, from: &loop, by: &cores[owner.core], now: now)
-            if let warning = cores[owner.core].warning, now >= nextWarning {
-                nextWarning = now + .seconds(3_600)
-                warn(warning)
+            if let warning = cores[owner.core].warning, now >= nextExpiryWarning {
+                nextExpiryWarning = now + .seconds(3_600)
+                warn(.identityExpires(printable(warning)))
             }
             scheduleTurn(of: owner.core)
         // A node refuses the certificate of a client only after the client has completed its handshake.
@@ -297,6 +299,12 @@ package struct ClientLoop: ~Copyable {
             handleEnd(of: connection, now: now)
         case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused: break
         }
+    }
+
+    private mutating func warnOfUnusableFiles(now: MonotonicTime) {
+        guard let problem = credential?.problem ?? certificates?.problem, now >= nextFileWarning else { return }
+        nextFileWarning = now + .seconds(60)
+        warn(.fileUnusable(printable("\(problem); the client continues with the last good files")))
     }
 
     private mutating func handleEnd(

@@ -95,7 +95,7 @@ struct ClientEngine: ~Copyable {
         var loop = try ClientLoop(
             maxConnections: maxConnections, certificates: certificates, credential: credential, in: thread.environment)
         try loop.watch(wakeUp)
-        loop.warn = { [queue = thread.callbackQueue] in queue.warn(.identityExpires(printable($0))) }
+        loop.warn = { [queue = thread.callbackQueue] in queue.warn($0) }
         let core = ClientCore(
             configuration: thread.configuration.coreConfiguration, instance: ClientInstance(try SystemRandom.next()),
             seed: try SystemRandom.next(), now: thread.now)

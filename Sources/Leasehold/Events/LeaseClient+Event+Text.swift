@@ -21,6 +21,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .disconnected: "disconnected"
         case .connectFailed: "connect_failed"
         case .identityExpires: "identity_expires"
+        case .fileUnusable: "file_unusable"
         case .clusterChanged: "cluster_changed"
         case .eventsDropped: "events_dropped"
         }
@@ -39,8 +40,7 @@ extension LeaseClient.Event: CustomStringConvertible {
             }
         case .ending: .notice
         case .acquireFailed, .atRisk, .dropped, .waitingForOwnLease, .releaseFailed, .clusterChanged, .eventsDropped,
-            .identityExpires,
-            .bodyFailed:
+            .identityExpires, .fileUnusable, .bodyFailed:
             .warning
         case .bodyStillRunning: .error
         }
@@ -79,7 +79,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .disconnected(let address): "disconnected from \(address)"
         case .connectFailed(let address): "could not connect to \(address)"
         case .clusterChanged(let old, let new): "cluster \(old) was replaced by \(new)"
-        case .identityExpires(let warning): warning
+        case .identityExpires(let warning), .fileUnusable(let warning): warning
         case .eventsDropped(let count): "\(count) events were dropped, because their handler is too slow"
         }
     }
@@ -110,7 +110,7 @@ extension LeaseClient.Event: CustomStringConvertible {
             ]
         case .connected(let address), .disconnected(let address), .connectFailed(let address): ["address": address]
         case .clusterChanged(let old, let new): ["from": old, "to": new]
-        case .identityExpires(let warning): ["warning": warning]
+        case .identityExpires(let warning), .fileUnusable(let warning): ["warning": warning]
         case .eventsDropped(let count): ["count": "\(count)"]
         }
     }

@@ -68,6 +68,9 @@ extension LeaseClient {
         case clusterChanged(from: String, to: String)
         /// The certificate or credential of this client will soon end. Contains the warning of a node. At most once an hour.
         case identityExpires(String)
+        /// A file of the certificate or the credential cannot be used, so the client keeps the last good files. Contains the
+        /// path and the cause. At most once a minute.
+        case fileUnusable(String)
         /// This number of events was dropped before the next one.
         case eventsDropped(Int)
 

@@ -110,7 +110,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
         case .acquireFailed(_, .refused(.ended), _) where wasRegistered: break
         case .acquireFailed(_, let error, _) where !isEnding:
             Runner.warn("\(printable(CommandError(error).message)); retrying")
-        case .identityExpires(let warning): Runner.warn(warning)
+        case .identityExpires(let warning), .fileUnusable(let warning): Runner.warn(warning)
         case .releaseFailed where wasRegistered && isEnding: warnOfFailedRelease()
         default: break
         }

@@ -14,7 +14,9 @@ package struct CredentialFile: Sendable {
 
     private let path: String
     private var credential: [UInt8]
-    private let reader = BoundedWait<[UInt8]>()
+    /// Why the file could not be used when it was last read.
+    package private(set) var problem: TLSError?
+    private let reader = BoundedWait<Result<[UInt8], TLSError>>()
 
     /// Reads a credential. A byte order mark, and whitespace at the end, are ignored.
     package init(_ path: String) throws(TLSError) {
@@ -26,7 +28,14 @@ package struct CredentialFile: Sendable {
     /// the middle of a change.
     /// - Parameter timeout: How long to wait for a file that hangs. Nil: a moment.
     package mutating func nextConnection(timeout: Nanoseconds? = nil) -> [UInt8] {
-        if let changed = reader.run(timeout: timeout, { [path] in try? Self.read(path) }) { credential = changed }
+        let result = reader.run(timeout: timeout) { [path] in Result { () throws(TLSError) in try Self.read(path) } }
+        switch result {
+        case .success(let changed):
+            credential = changed
+            problem = nil
+        case .failure(let error): problem = error
+        case nil: break
+        }
         return credential
     }
 

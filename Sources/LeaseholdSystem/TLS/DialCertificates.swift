@@ -5,7 +5,9 @@ package struct DialCertificates: Sendable {
     /// Nil if the owner replaces the certificates.
     private var folder: CertificateFolder?
     private var context: TLSContext
-    private let reader = BoundedWait<CertificateFolder>()
+    /// Why the files could not be used when they were last read.
+    package private(set) var problem: TLSError?
+    private let reader = BoundedWait<Result<CertificateFolder, TLSError>>()
     private var checkedAt = SystemClocks.monotonic
     /// How long the files are not read again. Hundreds of clients may connect at once.
     private static var checkInterval: Nanoseconds { .seconds(1) }
@@ -31,17 +33,25 @@ package struct DialCertificates: Sendable {
             return DialSecurity(context: context, node: node)
         }
         checkedAt = now
-        if let files = reader.run({ try? CertificateFolder(folder.path, needsCertificate: false) }), files != folder,
-            let changed = try? TLSContext(files, .dialing, .client)
-        {
-            // A certificate that has disappeared is being replaced. Without it, the nodes would refuse the client.
-            let hasLostCertificate = files.certificates.isEmpty && !folder.certificates.isEmpty
-            if !hasLostCertificate {
-                self.folder = files
-                context = changed
-            }
+        let result = reader.run {
+            Result { () throws(TLSError) in try CertificateFolder(folder.path, needsCertificate: false) }
         }
+        do throws(TLSError) {
+            if let files = try result?.get() {
+                if files != folder { try replace(folder, with: files) }
+                problem = nil
+            }
+        } catch { problem = error }
         return DialSecurity(context: context, node: node)
+    }
+
+    private mutating func replace(_ old: CertificateFolder, with new: CertificateFolder) throws(TLSError) {
+        // A certificate that has disappeared is being replaced. Without it, the nodes would refuse the client.
+        if new.certificates.isEmpty, !old.certificates.isEmpty {
+            throw .invalidFile(path: "\(new.path)/tls.crt", reason: "it is missing or empty")
+        }
+        context = try TLSContext(new, .dialing, .client)
+        folder = new
     }
 }
 

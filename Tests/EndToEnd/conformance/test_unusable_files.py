@@ -114,10 +114,9 @@ def test_rule20_holders_keep_their_leases_while_their_files_are_unusable(lab):
     time.sleep(DEFAULT_TTL + 1)
     lost = [case for case in CASES if not tenures[case].is_working]
     assert not lost, f"leases were lost: {', '.join(lost)}"
-    if not lab.library.is_native:
-        for case in CASES:
-            assert len(warnings(drivers[case])) == 1, f"{case}: not one warning: {drivers[case].messages}"
-            files[case].check_message(warnings(drivers[case])[0], case)
+    for case in CASES:
+        assert len(warnings(drivers[case])) == 1, f"{case}: not one warning: {drivers[case].messages}"
+        files[case].check_message(warnings(drivers[case])[0], case)
 
 
 @pytest.mark.for_run

@@ -30,7 +30,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
 
         /// How much the cause explains. Of several failures, a client reports the one with the highest rank. For example, if
         /// two of three nodes are down, the third one's answer that it has no majority says more than their silence.
-        var rank: Int {
+        package var rank: Int {
             switch self {
             case .closed: 0
             case .silent: 1
@@ -51,7 +51,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         }
 
         /// Whether the endpoint will refuse the client until a setting is changed.
-        var isAboutSettings: Bool {
+        package var isAboutSettings: Bool {
             switch self {
             case .wrongPort, .incompatible, .tlsNotSpoken, .tlsRequired, .untrusted, .unauthenticated: true
             case .closed, .silent, .unresolved, .notListening: false

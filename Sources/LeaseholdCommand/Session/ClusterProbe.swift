@@ -43,11 +43,11 @@ package struct ClusterProbe: ~Copyable {
     }
 
     /// Why an endpoint is asked.
-    private enum Origin {
+    private enum Origin: Equatable {
         /// The caller has named it.
         case named
-        /// It is one of several addresses of a name. Its failure is not reported, because that of the name is.
-        case addressOfName
+        /// It is one of several addresses of this name.
+        case address(of: Endpoint)
         /// A node has reported it as the address of a member.
         case reported
     }
@@ -60,6 +60,9 @@ package struct ClusterProbe: ~Copyable {
         /// When to give up on this node, once another one has answered.
         var answerDeadline: MonotonicTime
         var isDone = false
+
+        /// The endpoint that messages name.
+        var subject: Endpoint { if case .address(let name) = origin { name } else { endpoint } }
     }
 
     /// The nodes that reported their status.
@@ -140,8 +143,8 @@ package struct ClusterProbe: ~Copyable {
             if SystemClocks.monotonic >= probe.nextRedial { probe.dial(endpoints[0], .named) }
             guard question.asksAllAddresses else { continue }
             probe.addresses = probe.loop.addresses(behind: endpoints.map(\.description))
-            for address in probe.addresses.joined().compactMap({ Endpoint($0) }) {
-                probe.dialOnce(address, .addressOfName)
+            for (name, addresses) in zip(endpoints, probe.addresses) {
+                for address in addresses.compactMap({ Endpoint($0) }) { probe.dialOnce(address, .address(of: name)) }
             }
         }
         return probe
@@ -150,7 +153,10 @@ package struct ClusterProbe: ~Copyable {
     /// Why no endpoint has answered, by the most telling failure.
     func error(areDefault: Bool = false) -> CommandError {
         let asked = askedEndpoints
-        let silent = asked.filter { endpoint in !targets.contains { $0.endpoint == endpoint && $0.isDone } }
+        let silent = asked.filter { endpoint in
+            let hasFailed = failures.contains { $0.address == endpoint.description }
+            return !hasFailed && !targets.contains { $0.endpoint == endpoint && $0.isDone }
+        }
         let all = failures + silent.map { EndpointFailure.silence(at: $0.description) }
         return CommandError(denial ?? Refusal(all, endpointCount: asked.count, areDefault: areDefault))
     }
@@ -158,8 +164,8 @@ package struct ClusterProbe: ~Copyable {
     /// The endpoints that were named or reported, each once.
     private var askedEndpoints: [Endpoint] {
         var asked: [Endpoint] = []
-        for target in targets where target.origin != .addressOfName && !asked.contains(target.endpoint) {
-            asked.append(target.endpoint)
+        for target in targets where !asked.contains(target.subject) {
+            asked.append(target.subject)
         }
         return asked
     }
@@ -167,7 +173,7 @@ package struct ClusterProbe: ~Copyable {
     /// When a silent lone endpoint is dialed again. It may be a load balancer, which then chooses another node.
     private var nextRedial: MonotonicTime {
         guard question == .statusOfMembers, let last = targets.last, targets.count < Self.maxDialsOfLoneEndpoint,
-            targets.allSatisfy({ $0.endpoint == last.endpoint && !$0.isDone })
+            nodes.isEmpty, targets.allSatisfy({ $0.endpoint == last.endpoint })
         else { return .never }
         return last.dialedAt + Self.redialDelay
     }
@@ -239,11 +245,17 @@ package struct ClusterProbe: ~Copyable {
     }
 
     private mutating func fail(_ index: Int, _ failure: EndpointFailure) {
-        let address = targets[index].endpoint.description
-        if targets[index].origin != .addressOfName, !failures.contains(where: { $0.address == address }) {
+        let target = targets[index]
+        let address = target.subject.description
+        // A node often listens at only one address of its name.
+        let isTelling =
+            target.subject == target.endpoint || failure.cause.hasReachedNode || failure.cause.isAboutSettings
+        let isKnown = failures.contains { $0.address == address && $0.cause.rank >= failure.cause.rank }
+        if isTelling, !isKnown {
+            failures.removeAll { $0.address == address }
             failures.append(EndpointFailure(failure.cause, at: address, failure.detail))
         }
-        answers.recordFailure(at: address)
+        answers.recordFailure(at: target.endpoint.description)
         finish(index)
     }
 }
@@ -309,7 +321,7 @@ extension ClusterProbe {
                 finish(index)
             case .refusal(let refusal):
                 if refusal.code == .denied { denial = refusal }
-                if targets[index].origin != .addressOfName { refusals.append(targets[index].endpoint) }
+                if !refusals.contains(targets[index].subject) { refusals.append(targets[index].subject) }
                 fail(index, EndpointFailure(refusal.code == .notReady ? .notReady : .unconfirmed, refusal.reason))
             case .http: fail(index, .wrongPort())
             case .connectionError(let error): fail(index, EndpointFailure(error))

@@ -35,21 +35,25 @@ final class ClientMultiplexerTests: XCTestCase {
             try turn()
         }
 
-        /// Runs a turn. Dials succeed at once.
+        /// Runs a turn. Dials of the first lane succeed at once, and those of further lanes hang.
         mutating func turn(after delay: Nanoseconds = .zero, hasPolled: Bool = true) throws {
             now = now + delay
             clients.beginTurn(now: now)
             clients.run(now: now, hasPolled: hasPolled)
-            for case .dial(let tag, _, _, _, true) in clients.effects {
-                dialCount += 1
-                connection = ConnectionID(slot: dialCount, generation: 1)
-                clients.dialEnded(tag: tag, with: connection, now: now)
-            }
+            acceptDial(ofLane: 0)
             for effect in clients.effects {
                 if case .close = effect { closeCount += 1 }
                 if case .send(connection, let range) = effect { try read(Array(clients.outgoing[range])) }
             }
             clients.clearEffects()
+        }
+
+        /// Completes the dial of a lane, if there is one. The test then plays the node on that connection.
+        mutating func acceptDial(ofLane lane: Int) {
+            guard case .dialing(let tag, _) = clients.carriers.first(where: { $0.lane == lane })?.state else { return }
+            dialCount += 1
+            connection = ConnectionID(slot: dialCount, generation: 1)
+            clients.dialEnded(tag: tag, with: connection, now: now)
         }
 
         private mutating func read(_ bytes: [UInt8]) throws {
@@ -201,6 +205,19 @@ final class ClientMultiplexerTests: XCTestCase {
             XCTAssertEqual(scene.closeCount, 1)
             XCTAssertEqual(scene.dialCount, 2)
         }
+    }
+
+    /// Otherwise that lane could never reach another node behind a load balancer.
+    func testFurtherConnectionToTheSameNodeIsClosed() throws {
+        var scene = try Scene(identities: 1)
+        scene.leader = .none
+        for _ in 0..<3 { try scene.answer() }
+        let first = scene.connection
+        scene.frames = []
+        scene.acceptDial(ofLane: 1)
+        XCTAssertEqual(scene.dialCount, 2)
+        for _ in 0..<4 { try scene.answer() }
+        XCTAssertEqual(scene.clients.carriers.compactMap(\.connection), [first])
     }
 
     func testClientThatHasShutDownGetsNoChannel() throws {

@@ -4,7 +4,7 @@ internal import LeaseholdWire
 
 /// Shared connections and their channels.
 ///
-/// Only the node and the network end a shared connection, never a client. A connection does once what concerns all of
+/// No client can end a shared connection that others use. A connection does once what concerns all of
 /// its channels: it dials, checks that the node is alive, and learns of a new leader.
 extension ClientMultiplexer {
     // MARK: Shared connections
@@ -152,12 +152,26 @@ extension ClientMultiplexer {
     }
 
     /// Ends a channel for its client.
-    mutating func closeChannel(_ id: ConnectionID) {
+    mutating func closeChannel(_ id: ConnectionID, _ now: MonotonicTime) {
         guard let slot = slot(of: id) else { return }
         if channels[slot].state != .unsent, let connection = carriers[channels[slot].carrier].connection {
             send(over: connection) { ChannelHeader(.close, number: id.rawValue).encodeFrame(into: &$0) }
         }
         advance(channel: slot, to: .closed)
+        if isUnusedDuplicate(channels[slot].carrier) { disconnect(channels[slot].carrier, now) }
+    }
+
+    /// Whether a connection has no channels, and another lane leads to the same node. Only a new connection lets this lane
+    /// reach another node.
+    /// - Complexity: O(channels) for a duplicate.
+    private func isUnusedDuplicate(_ carrier: Int) -> Bool {
+        let own = carriers[carrier]
+        guard case .open = own.state, own.dials.isEmpty else { return false }
+        let isDuplicate = carriers.contains { other in
+            guard case .open = other.state else { return false }
+            return other.lane != own.lane && other.address == own.address && other.lastNode == own.lastNode
+        }
+        return isDuplicate && !channels.contains { $0.carrier == carrier && $0.state != .closed }
     }
 
     /// Tells a client that its channel has ended.

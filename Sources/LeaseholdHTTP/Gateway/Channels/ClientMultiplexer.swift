@@ -218,7 +218,7 @@ package struct ClientMultiplexer {
             case .send(let channel, let range):
                 let bytes = cores[client].context.outgoing
                 unsafe send(bytes.span.bytes.extracting(range), overChannel: channel)
-            case .close(let channel): closeChannel(channel)
+            case .close(let channel): closeChannel(channel, now)
             }
         }
     }

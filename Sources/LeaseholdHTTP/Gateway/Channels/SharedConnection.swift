@@ -62,7 +62,7 @@ struct SharedConnection {
     private var failures = 0
     /// Whether a dial has begun since the connection was last open.
     private var isRedial = false
-    private var lastNode: NodeID?
+    private(set) var lastNode: NodeID?
     private var leaderlessSince: MonotonicTime?
     /// The first and the last time that the node has failed a channel since it served one.
     private var failing: (since: MonotonicTime, last: MonotonicTime)?

@@ -158,13 +158,27 @@ final class LoneEndpointTests: XCTestCase {
         XCTAssertEqual(scene.harness.losses(of: lease), [])
     }
 
-    func testDeadConnectionIsReplacedByOneToTheSameNode() throws {
-        var scene = Scene()
+    func testDeadConnectionIsReplacedByOneToTheSameNodeBeforeACommandIsStopped() throws {
+        let margin = CommandDeadlines.stopMargin(
+            ttl: .seconds(15), grace: CommandDeadlines.defaultGrace(ttl: .seconds(15)))
+        var scene = Scene { $0.stopMargin = margin }
         let lease = try scene.hold()
+        let heldUntil = try XCTUnwrap(scene.harness.core.lease(lease)).heldUntil
         scene.deadConnections = [ConnectionID(1)]
-        scene.run(.seconds(20))
+        scene.run(heldUntil - margin - scene.harness.now)
         XCTAssertEqual(scene.openConnections.count, 1)
-        XCTAssertEqual(scene.harness.losses(of: lease), [])
+        XCTAssertGreaterThan(try XCTUnwrap(scene.harness.core.lease(lease)).heldUntil, heldUntil)
+    }
+
+    func testClientReturnsToOneConnectionAfterAFault() throws {
+        var scene = Scene(nameOf: [1, 2, 3])
+        _ = try scene.hold()
+        scene.behaviors[1] = .knowsNoLeader
+        scene.run(.seconds(15))
+        scene.behaviors = [:]
+        XCTAssertGreaterThan(scene.openConnections.count, 1)
+        scene.run(.seconds(70))
+        XCTAssertEqual(scene.openConnections.count, 1)
     }
 
     func testSlowNodesGetOneHandshakeEach() throws {

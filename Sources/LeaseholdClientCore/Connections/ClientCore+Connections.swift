@@ -144,6 +144,7 @@ extension ClientCore {
         connections.connectsOnDemand = isOnlyRenewing && !awaitsNotices && !configuration.connectsEagerly
         // The cancels between the acquires of a standby count too. A gateway acts for callers that hold leases.
         let isStandby = leases.count == 0 && requests.wasLastRequestWait && configuration.callerTTL == nil
+        if leases.count == 0 { connections.affordableSilence = .max }
         if isOnlyRenewing {
             connections.patience = leases.patience
         } else if isStandby {
@@ -157,6 +158,7 @@ extension ClientCore {
     /// Closes connections that have timed out, and opens those that the client needs.
     mutating func maintainConnections() {
         updatePatience()
+        if let unused = connections.unusedLane(now: context.now) { disconnect(unused, at: context.now) }
         guard hasWork else { return }
         for index in connections.endpoints.indices {
             let endpoint = connections.endpoints[index]

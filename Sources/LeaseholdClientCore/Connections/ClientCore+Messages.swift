@@ -86,7 +86,7 @@ extension ClientCore {
         }
         survey.record(welcome, now: context.now)
         if let original = connections.existingConnection(to: welcome.node), !requests.isPinned(index) {
-            guard connections.isDead(original, now: context.now) else {
+            guard connections.timeUntilDead(original, now: context.now) <= .zero else {
                 connections.closeDuplicate(index, of: original, shortestTTL: leases.shortestTTL, &context)
                 return watches.handleDisconnection(of: index, at: context.now)
             }

@@ -6,7 +6,7 @@ import LeaseholdBase
 /// a silent node as it does with a list: it opens another connection, and keeps the old one. Lanes differ from a list only
 /// because the client cannot choose the node behind a connection:
 ///
-/// - A lane is dialed only if the connected nodes do not serve the client. A calm client has one connection to the address.
+/// - A lane is dialed only if the connected nodes do not serve the client. It is closed again after a minute without traffic.
 /// - The client keeps one connection to each node, and closes a duplicate. The next lane is then dialed after a growing pause.
 /// - If all connections are in use and a node knows no leader, the client replaces the connection to that node.
 extension ConnectionPool {
@@ -14,6 +14,8 @@ extension ConnectionPool {
     private static let reconnectDelay = Nanoseconds.seconds(1)
     /// That time grows with each reconnection in a row, up to this factor.
     private static let maxReconnectDelayFactor = 15
+    /// How long a further lane is kept without traffic. Nodes that stay slow must not get a handshake for each renewal.
+    private static let idleLaneTimeout = Nanoseconds.seconds(60)
 
     /// Whether the client was given only one address.
     var hasLoneEndpoint: Bool { configuration.endpoints.count == 1 }
@@ -27,13 +29,13 @@ extension ConnectionPool {
     }
 
     /// Whether the client has as many connections as lanes. Connections to discovered addresses count too.
-    var isFullyConnected: Bool {
+    var hasReachedConnectionLimit: Bool {
         endpoints.count { $0.openConnection != nil } >= endpoints.indices.count(where: isLane)
     }
 
     /// From when an idle endpoint may be dialed.
     func nextDialTime(_ index: Int) -> MonotonicTime {
-        isFurtherLane(index) && isFullyConnected ? .never : endpoints[index].nextDialAt
+        isFurtherLane(index) && hasReachedConnectionLimit ? .never : endpoints[index].nextDialAt
     }
 
     /// The addresses that lead to connected nodes. The dial of a name tries them last.
@@ -48,11 +50,23 @@ extension ConnectionPool {
         return endpoints.firstIndex { $0.openConnection != nil && $0.node == node }
     }
 
-    /// Whether a connection counts as dead when its node answers over a newer one. That is so if its ping has been
-    /// unanswered for as long as a renewal can wait.
-    func isDead(_ index: Int, now: MonotonicTime) -> Bool {
-        guard let ping = endpoints[index].ping, endpoints[index].lastAnsweredAt < ping.sentAt else { return false }
-        return now - ping.sentAt >= renewalTimeout
+    /// How long until a connection counts as dead, so that a newer connection to the same node replaces it. Its ping has then
+    /// been unanswered for as long as the renewals can afford.
+    func timeUntilDead(_ index: Int, now: MonotonicTime) -> Nanoseconds {
+        guard let ping = endpoints[index].ping, endpoints[index].lastAnsweredAt < ping.sentAt else { return .max }
+        return affordableSilence - (now - ping.sentAt)
+    }
+
+    /// Returns a lane that a calm client no longer needs, because it uses another one.
+    func unusedLane(now: MonotonicTime) -> Int? {
+        guard hasLoneEndpoint, !demand.isWaiting else { return nil }
+        return endpoints.indices.first { index in
+            let lastUse = endpoints[index].lastReceivedAt
+            guard isLane(index), index != leader, endpoints[index].openConnection != nil,
+                now - lastUse >= Self.idleLaneTimeout
+            else { return false }
+            return endpoints.contains { !$0.isDiscovered && $0.openConnection != nil && $0.lastReceivedAt > lastUse }
+        }
     }
 
     /// The pause before the next attempt to reach another node at the same address.
@@ -66,6 +80,6 @@ extension ConnectionPool {
     /// Whether the client must give up a connection to reach another node at its address.
     func needsReplacement(_ index: Int) -> Bool {
         guard isLane(index) else { return !endpoints[index].isDiscovered && endpoints[index].hasChangedNodes }
-        return isFullyConnected && !endpoints[index].knowsLeader
+        return hasReachedConnectionLimit && !endpoints[index].knowsLeader
     }
 }

@@ -64,7 +64,7 @@ extension ConnectionPool {
 
     /// The least time between two dials or pings of a client with ``patience``. It leaves time for further dials before
     /// the deadline of a renewal.
-    var patientPause: Nanoseconds { Swift.min(patience, renewalTimeout, dialTiming.longestTimeout) / 2 }
+    var patientPause: Nanoseconds { Swift.min(patience, affordableSilence, dialTiming.longestTimeout) / 2 }
 
     /// How long a dial may take before the next endpoint is dialed too.
     var hedgeDelay: Nanoseconds { Swift.max(dialTiming.hedgeDelay, patientPause) }

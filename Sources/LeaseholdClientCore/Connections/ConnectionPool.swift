@@ -58,8 +58,8 @@ struct ConnectionPool: Sendable {
     var demand: LeaderDemand
     /// How long the client can wait for a slow node: while it only renews, or has long waited for a lease. Otherwise zero.
     var patience = Nanoseconds.zero
-    /// How long the newest renewal may be silent. That time shrinks as the deadline of its leases nears.
-    var renewalTimeout = Nanoseconds.max
+    /// The longest silence that the deadline of the newest renewal allows.
+    var affordableSilence = Nanoseconds.max
     /// Whether the client needs no connection until its next renewal. That spreads the dials after a node has failed.
     var connectsOnDemand = false
     /// The endpoint that was the first to answer the last renewal of managed leases.
@@ -164,6 +164,7 @@ struct ConnectionPool: Sendable {
         endpoints[index].node = endpoints[original].node
         endpoints[index].lastSendEffect = -1
         // The client has dialed because of a failure, which may lie in the original connection.
+        let timeUntilDead = timeUntilDead(original, now: context.now)
         if endpoints[original].ping == nil { ping(original, shortestTTL: shortestTTL, &context) }
         let address = endpoints[index].reachedAddress
         let isNewAlias = address != endpoints[original].reachedAddress && !endpoints[original].aliases.contains(address)
@@ -171,9 +172,9 @@ struct ConnectionPool: Sendable {
             // The next dial avoids this address, so it needs no pause.
             return endpoints[original].aliases.append(address)
         }
-        let nextDialAt = context.now + reconnectDelay(index, shortestTTL: shortestTTL, &context.random)
+        let pause = Swift.min(reconnectDelay(index, shortestTTL: shortestTTL, &context.random), timeUntilDead)
         for other in endpoints.indices where other == index || isFurtherLane(other) {
-            endpoints[other].nextDialAt = nextDialAt
+            endpoints[other].nextDialAt = context.now + pause
             endpoints[other].reconnectCount += 1
         }
     }

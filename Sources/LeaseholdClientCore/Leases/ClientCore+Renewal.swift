@@ -12,6 +12,7 @@ extension ClientCore {
     mutating func startRenewals(within window: Nanoseconds) {
         let now = context.now
         var renewal: Int?
+        var shortestSilence = Nanoseconds.max
         for index in leases.indices where leases.awaitsRenewal(index, now: now) {
             guard leases[index].nextRenewalAt - now <= window else { continue }
             let current: Int
@@ -28,11 +29,12 @@ extension ClientCore {
             requests.addLease(leases.handle(index), ttl: ttl, neededBy: neededBy, expiresAt: end, to: current, now: now)
             requests[current].attemptTimeout = Swift.min(
                 requests[current].attemptTimeout, renewalTimeout(of: index, neededBy: neededBy))
+            shortestSilence = Swift.min(shortestSilence, affordableSilence(of: index, neededBy: neededBy))
             if leases[index].failures > 0 { requests[current].repeatsRenewal = true }
             leases.beginRenewal(index)
         }
         leases.updatePatience()
-        if let renewal { connections.renewalTimeout = requests[renewal].attemptTimeout }
+        connections.affordableSilence = shortestSilence
     }
 
     /// How long the next attempt to renew a claim may be silent.
@@ -41,8 +43,12 @@ extension ClientCore {
         // One silent node must not delay a hand-over.
         let hasWaitingCaller = leases[index].isUrgent || leases[index].isWaiting
         if hasWaitingCaller, leases[index].failures == 0 { return Swift.min(patience, configuration.attemptTimeout) }
-        // A renewal that begins late still gets a second attempt.
-        return Swift.min(patience, Swift.max((neededBy - context.now) / 2, patience / 4))
+        return Swift.min(patience, affordableSilence(of: index, neededBy: neededBy))
+    }
+
+    /// Half of the time that is left, so that a renewal that begins late still gets a second attempt.
+    private func affordableSilence(of index: Int, neededBy: MonotonicTime) -> Nanoseconds {
+        Swift.max((neededBy - context.now) / 2, ClientTiming.renewalPatience(ttl: leases[index].details.ttl) / 4)
     }
 
     /// Handles a renewal that was not sent or not answered in time.

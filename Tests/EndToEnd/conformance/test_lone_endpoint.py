@@ -121,7 +121,8 @@ def test_rule16_watch_of_one_name_leaves_a_failed_node(lab, lan, fault):
 @pytest.mark.parametrize("form", ["name", "balancer"])
 def test_rule22_slow_nodes_behind_a_lone_endpoint_keep_their_connections(lab, namespace, form):
     endpoint, proxy = start_behind_proxy(lab, is_balancer=form == "balancer")
-    tenure = endpoint.start().hold(lab.name, ttl=DEFAULT_TTL).started()
+    # A long grace makes `run` retry sooner than the libraries, because it ends its command that much earlier.
+    tenure = endpoint.start().hold(lab.name, ttl=DEFAULT_TTL, grace_ms=500).started()
     # The proxy may still be accepting a connection of the survey.
     time.sleep(1)
     earlier = len(proxy.connections)

@@ -29,7 +29,8 @@ def test_rule05_one_name_loads_slow_nodes_no_more_than_a_list(lab, namespace):
     }
     for proxy in proxies.values():
         proxy.rule = lambda request: Fault(response_delay=DELAY) if request.is_command("renew") else None
-    tenures = {form: driver.hold(f"{lab.name}/{form}", ttl=TTL).started() for form, driver in drivers.items()}
+    # With a long grace, chance decides whether `run` sends a third attempt before the answer.
+    tenures = {form: driver.hold(f"{lab.name}/{form}", ttl=TTL, grace_ms=500).started() for form, driver in drivers.items()}
     for tenure in tenures.values():
         tenure.check_held(tenure.started_at + RENEWALS * TTL / 3 - time.monotonic())
 

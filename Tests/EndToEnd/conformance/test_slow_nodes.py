@@ -21,7 +21,8 @@ def hold_at_slow_nodes(lab, delay, renewal_count):
     """Delays the answer to each renewal. Returns the number of attempts, and of connections since the grant."""
     driver, proxy = lab.start_behind_proxy()
     proxy.rule = lambda request: Fault(response_delay=delay) if request.is_command("renew") else None
-    tenure = driver.hold(lab.name, ttl=TTL).started()
+    # A long grace makes `run` retry sooner than the libraries, because it ends its command that much earlier.
+    tenure = driver.hold(lab.name, ttl=TTL, grace_ms=500).started()
     # The proxy may still be accepting a connection of the survey.
     time.sleep(1)
     earlier = len(proxy.connections)

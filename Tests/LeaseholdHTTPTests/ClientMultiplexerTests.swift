@@ -203,6 +203,8 @@ final class ClientMultiplexerTests: XCTestCase {
                 }
             }
             XCTAssertEqual(scene.closeCount, 1)
+            // The hanging dials of the other lanes may come first.
+            for _ in 0..<40 where scene.dialCount == 1 { try scene.turn(after: .milliseconds(50)) }
             XCTAssertEqual(scene.dialCount, 2)
         }
     }

@@ -41,10 +41,11 @@ package struct ClusterInitializer: Sendable {
 
     /// Records the responses of a round.
     /// - Parameter responders: The nodes that have answered at any address of the endpoints.
+    /// - Parameter askedCount: How many addresses were asked, if names have added to the number of endpoints.
     /// - Returns: Nil if another round follows.
-    package mutating func record(_ responses: [InitializeResponse], from responders: [InitializeResponder] = [])
-        -> Outcome?
-    {
+    package mutating func record(
+        _ responses: [InitializeResponse], from responders: [InitializeResponder] = [], askedCount: Int = 0
+    ) -> Outcome? {
         // A ticket has been sent only after a round without such a name.
         if request.ticket == nil, initialized == nil,
             let shared = responders.first(where: { one in responders.contains { $0.name == one.name && $0 != one } })
@@ -68,7 +69,7 @@ package struct ClusterInitializer: Sendable {
             case .seen(let cluster, let name): refusal = .seen(cluster, by: name)
             }
         }
-        if sent != nil, responses.count < endpoints.count { mayHaveInitialized = true }
+        if sent != nil, responses.count < max(endpoints.count, askedCount) { mayHaveInitialized = true }
         obstacle = reason ?? (tickets.isEmpty ? obstacle : "not all declared nodes have confirmed that they are empty")
         if let cluster = initialized ?? clusters.first {
             guard clusters.allSatisfy({ $0 == cluster }) else { return .ambiguous }

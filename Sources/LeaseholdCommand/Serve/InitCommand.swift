@@ -119,7 +119,9 @@ extension ClusterInitializer {
                 let probe = try ClusterProbe.ask(
                     .initialize(request), at: endpoints.compactMap { Endpoint($0) },
                     within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), certificates: certificates)
-                if let outcome = record(probe.initializeResponses, from: probe.initializeResponders) { return outcome }
+                let outcome = record(
+                    probe.initializeResponses, from: probe.initializeResponders, askedCount: probe.dialCount)
+                if let outcome { return outcome }
                 mistake = probe.mistake()
             } catch { throw CommandError(error) }
             if let mistake, outcomeAtTimeout != .unknown { throw mistake }

@@ -161,6 +161,9 @@ package struct ClusterProbe: ~Copyable {
         return CommandError(denial ?? Refusal(all, endpointCount: asked.count, areDefault: areDefault))
     }
 
+    /// How many connections were dialed, to the endpoints and to the addresses of their names.
+    var dialCount: Int { targets.count }
+
     /// The endpoints that were named or reported, each once.
     private var askedEndpoints: [Endpoint] {
         var asked: [Endpoint] = []
@@ -316,7 +319,7 @@ extension ClusterProbe {
                 finish(index)
                 record(status, from: targets[index])
             case .initialization(let responder, let response):
-                if targets[index].origin == .named { initializeResponses.append(response) }
+                initializeResponses.append(response)
                 initializeResponders.append(responder)
                 finish(index)
             case .refusal(let refusal):

@@ -8,6 +8,7 @@ import pytest
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.gateway import paused
 from harness.members import addresses
 from harness.relay import Relay
 
@@ -79,3 +80,25 @@ def test_init_refuses_several_nodes_at_one_name(stage):
         node.await_log(" serving ")
     status, _, error = processes.run([*with_hosts, stage.binary, "init", "--endpoints", name], 60)
     assert status == 78 and "several nodes call themselves all.example" in error
+
+
+def test_init_and_status_reach_a_cluster_through_each_address_of_its_name(stage):
+    cluster, hosts = Cluster(stage, "named", same_ports=True), pathlib.Path(stage.directory, "hosts")
+    hosts.write_text("".join(f"{node.host} all.example\n" for node in cluster.nodes.values()))
+    with_hosts = with_hosts_file(hosts)
+    for node in cluster.nodes.values():
+        node.start()
+
+    def run(command):
+        status, output, error = processes.run(
+            [*with_hosts, stage.binary, command, "--endpoints", f"all.example:{cluster.base + 1}"], 60
+        )
+        assert status == 0, error
+        return output + error
+
+    assert "initialized cluster" in run("init")
+    cluster.ready()
+    # The resolver keeps the order of the file.
+    with paused(cluster.nodes[1].process):
+        assert "already exists" in run("init")
+        run("status")

@@ -52,6 +52,8 @@ struct MistakeOracle {
     private static let startWait: UInt64 = 3_100_000_000
     /// How long a comparison of states may take.
     static let comparisonTime: UInt64 = 5_000_000_000
+    /// How long a restored cluster may take to see a new leader of another cluster, as `guarantees.md` states it.
+    private static let noticeTime: UInt64 = 1_500_000_000
     /// After this time with one history, no client relies on a lease of another history.
     private static let settlingTime = UInt64(MachineClient.ttl.rawValue) + 1_000_000_000
 
@@ -70,13 +72,15 @@ struct MistakeOracle {
     /// The clusters that the steps have restored, and those of them that have run while the old cluster had a leader.
     private(set) var restored: [ClusterID] = []
     private var mistakenRestores: [ClusterID] = []
-    /// The restored clusters that have been out of quarantine while no other cluster had a leader.
+    /// The restored clusters that have been out of quarantine while they could not know of another cluster's leader.
     private var released: [ClusterID] = []
     private var grantingClusters: [ClusterID] = []
     /// By machine: the nodes of a successor that have been able to warn its process ever since it started.
     private var successors: [[SimulatedNode]] = [[], [], [], []]
     /// By machine: since when it has been declared by a node with data that reaches it. Nil if it is not.
     private var declaredSince: [UInt64?] = [nil, nil, nil, nil]
+    /// By machine: since when it has been a leader. Nil if it was none at the last sample.
+    private var leaderSince: [UInt64?] = [nil, nil, nil, nil]
 
     /// Whether no step has rolled the directory back, damaged the memory of its node, or given that node a reason to withdraw.
     func isIntact(_ directory: Incarnation) -> Bool {
@@ -151,6 +155,10 @@ struct MistakeOracle {
             let isDeclared = nodes.contains { $0.node.lists(node) && world.connects($0.node, node) }
             declaredSince[node.processIndex] = isDeclared ? declaredSince[node.processIndex] ?? world.now : nil
         }
+        leaderSince = leaderSince.indices.map { index in
+            let isLeader = nodes.contains { $0.node.processIndex == index && $0.facts.isLeader }
+            return isLeader ? leaderSince[index] ?? world.now : nil
+        }
         if !hasOneHistory(nodes, world) { unsettledAt = world.now }
         if !excuses.isEmpty, world.now - unsettledAt >= Self.settlingTime {
             excuses = []
@@ -208,8 +216,11 @@ struct MistakeOracle {
             successors[node.processIndex] = successors[node.processIndex].filter { warns($0, node, world) }
         }
         // A restored cluster that ends its quarantine beside a leader that it sees has no excuse.
+        let knownLeaders = leaders.filter {
+            world.now - (leaderSince[$0.node.processIndex] ?? world.now) >= Self.noticeTime
+        }
         for (_, facts) in nodes where restored.contains(facts.cluster) && facts.mayGrant {
-            let isAlone = leaders.allSatisfy { $0.facts.cluster == facts.cluster }
+            let isAlone = knownLeaders.allSatisfy { $0.facts.cluster == facts.cluster }
             if isAlone, !released.contains(facts.cluster) { released.append(facts.cluster) }
         }
         for (_, old) in leaders {

@@ -230,5 +230,7 @@ private final class InMemoryEnvironment: ClientEnvironment {
     func endWait() { state.withLock { $0.addWaitingTasks(-1) } }
     func recordPoll() { state.withLock { $0.recordPoll() } }
     func recordProgress() { state.withLock { $0.recordProgress() } }
+    func recordInterruption() { state.withLock { $0.recordActivity() } }
+    func sleep(for duration: Duration) async { try? await InMemoryCluster.Clock(state: state).sleep(for: duration) }
     func detach() { state.withLockAndNotify { $0.detach(client) } }
 }

@@ -106,6 +106,30 @@ final class TenureRegistryTests: XCTestCase {
         failures.map { $0.tenure.details.claim.rawValue }.sorted()
     }
 
+    /// Returns the overruns of work that ignores a stop, in each second after that stop.
+    private func overruns(grace: Nanoseconds, finishesInGrace: Bool, ttl: Nanoseconds = .seconds(15)) throws
+        -> [TenureValidity.Overrun?]
+    {
+        let client = Client()
+        let tenure = try client.acquire(10, ttl: ttl, isScoped: true).tenure
+        tenure.validity.limitWork(grace: grace, progressTimeout: nil, now: tenure.now)
+        tenure.validity.finishesInGrace = finishesInGrace
+        _ = tenure.validity.beginWork(now: tenure.now)
+        _ = client.stop()
+        return (1...4).map { _ in
+            tenure.now = tenure.now + .seconds(1)
+            return client.tenures.takeOverruns(&client.harness.core, now: tenure.now).first?.overrun
+        }
+    }
+
+    func testWorkHangsASecondAfterTheInterruptionAtTheEndOfItsGrace() throws {
+        XCTAssertEqual(try overruns(grace: .seconds(2), finishesInGrace: true), [nil, .interrupted, .hung, nil])
+        XCTAssertEqual(try overruns(grace: .seconds(2), finishesInGrace: false), [nil, .hung, nil, nil])
+        // The end of the validity is an ordinary loss, which the core reports.
+        let short = try overruns(grace: .seconds(2), finishesInGrace: true, ttl: .milliseconds(2_600))
+        XCTAssertEqual(short, [nil, .interrupted, nil, nil])
+    }
+
     func testReleasesBeyondTheRequestLimitAreQueued() throws {
         let client = Client(requestLimit: 2)
         for claim in UInt64(10)..<15 { XCTAssertTrue(try client.acquire(claim).isUsable) }

@@ -1,5 +1,6 @@
-import Leasehold
 import Synchronization
+
+@testable import Leasehold
 
 /// Records the events of a client.
 final class Events: LeaseClient.EventHandler {
@@ -16,6 +17,19 @@ final class Events: LeaseClient.EventHandler {
             try? await Task.sleep(for: .milliseconds(1))
         }
         return nil
+    }
+}
+
+extension LeaseClient {
+    /// Starts a call, and returns when the client's thread has handled its first command.
+    func startCall<Result: Sendable>(_ call: @escaping @Sendable () async throws -> Result) async throws
+        -> Task<Result, any Error>
+    {
+        let callCount = thread.callCount
+        let task = Task { try await call() }
+        while thread.callCount == callCount { await Task.yield() }
+        try await thread.pause(for: .zero)
+        return task
     }
 }
 

@@ -98,14 +98,11 @@ import Testing
         let client = cluster.client()
         let lease = try await client.acquire("a", ttl: hour)
         cluster.isolate(client)
-        let callCount = client.thread.callCount
-        async let version = lease.save([1])
-        while client.thread.callCount == callCount { await Task.yield() }
-        try await client.thread.pause(for: .zero)
+        let save = try await client.startCall { try await lease.save([1]) }
         await cluster.advance(by: .seconds(20))
         cluster.reconnect(client)
         await cluster.advance(by: .seconds(20))
-        let saved = try await version
+        let saved = try await save.value
         #expect(try await client.getRecord("a")?.version == saved)
         await client.close()
     }

@@ -11,12 +11,12 @@ struct CronJob {
         report("waits for its turn")
         try await client.lead("examples/cron", ttl: .seconds(2)) { [file] leadership in
             report("runs the job with token \(leadership.token)")
-            while true {
+            while !leadership.isStopping {
                 try leadership.check()
                 let process = ProcessInfo.processInfo.processIdentifier
                 try file.append(
                     "\(leadership.token) \(process) \(Date.now.timeIntervalSince1970)", fencedBy: leadership.token)
-                try await Task.sleep(for: .seconds(1))
+                try await leadership.sleep(for: .seconds(1))
             }
         }
     }

@@ -57,6 +57,7 @@ extension SimulatedClient {
         if !holdsUntilStopped, random.chance(2, in: 3) { exhaustRequestSlots(world, now) }
         let orders = core?.mutate { core in tenureManager.stop(&core, now: now) } ?? []
         for (tenure, order) in orders {
+            tenure.askedToStopAt = now
             switch order {
             case .cancelWork, .awaitWork: cancelWork(tenure, world)
             case .leaveToOwner: break

@@ -6,6 +6,9 @@ import LeaseholdClientCore
 /// ``TenureRegistry`` and ``TenureValidity`` decide in between. Work runs on threads of its own and may look at the
 /// clock in the middle of a turn of the core.
 extension SimulatedClient {
+    /// Some work needs longer than this to stop.
+    private static var workGrace: Nanoseconds { .milliseconds(600) }
+
     /// A tenure that the core renews, with the work that it protects.
     final class SimulatedTenure: ManagedTenure {
         let lease: LeaseHandle
@@ -16,6 +19,8 @@ extension SimulatedClient {
         var releaseAt = MonotonicTime.never
         /// When the work stalls. After that it neither checks its lease nor reports progress.
         var workStallsAt = MonotonicTime.never
+        /// When the client has begun its orderly stop.
+        var askedToStopAt = MonotonicTime.never
         /// True if the work has to succeed only once for its occurrence.
         var isJobRun = false
         /// Whether the lease has unlimited capacity. Only such a claim may be resumed after its loss.
@@ -84,9 +89,9 @@ extension SimulatedClient {
         tenure.isJobRun = acquire?.job != nil
         tenure.isRegistration = acquire?.capacity == Limits.unlimited
         tenure.hasAttemptedTransfer = isOfWorker
-        // Some work needs longer to stop.
         if !holdsUntilStopped {
-            tenure.validity.limitWork(grace: .milliseconds(600), progressTimeout: checkpoint, now: now)
+            tenure.validity.limitWork(grace: Self.workGrace, progressTimeout: checkpoint, now: now)
+            tenure.validity.finishesInGrace = tenure.random.chance(1, in: 2)
         }
         // Stalled work does not end by itself.
         if !holdsUntilStopped, hangs == nil || checkpoint == nil { tenure.releaseAt = releaseAt }
@@ -133,10 +138,26 @@ extension SimulatedClient {
         }
     }
 
-    /// Ends the tenures whose work has missed a deadline. Their leases expire.
-    func endHungTenures(_ world: World, _ now: MonotonicTime) {
-        let hung = core?.mutate { core in tenureManager.takeHungTenures(&core, now: now) } ?? []
-        for tenure in hung where endTenure(tenure, .hung, isRevoked: false, world) { counters.lostToStalledWork += 1 }
+    /// Interrupts work at the end of its grace, and ends the tenures whose work hangs. Their leases expire.
+    func handleOverruns(_ world: World, _ now: MonotonicTime) {
+        let overruns = core?.mutate { core in tenureManager.takeOverruns(&core, now: now) } ?? []
+        for (tenure, overrun) in overruns {
+            switch overrun {
+            case .interrupted: cancelWork(tenure, world)
+            case .hung:
+                checkHang(tenure, world, now)
+                if endTenure(tenure, .hung, isRevoked: false, world) { counters.lostToStalledWork += 1 }
+            }
+        }
+    }
+
+    /// Work with a grace hangs no earlier than a second after the end of that grace, unless it must report progress.
+    private func checkHang(_ tenure: SimulatedTenure, _ world: World, _ now: MonotonicTime) {
+        guard tenure.validity.finishesInGrace, tenure.validity.progressTimeout == nil else { return }
+        guard now < tenure.askedToStopAt + Self.workGrace + .seconds(1) else { return }
+        world.violate(
+            16, by: label, "has given up \(tenure.name) as hung at \(seconds(now)) of its clock",
+            "its work was asked to stop at \(seconds(tenure.askedToStopAt)), with a grace of \(Self.workGrace)")
     }
 
     /// Ends a tenure on the client's side. Returns false if it had ended before.

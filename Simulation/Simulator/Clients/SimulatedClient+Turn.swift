@@ -55,7 +55,7 @@ extension SimulatedClient {
             core?.mutate { core in tenureManager.updateWorkDeadline(of: tenure, &core, now: now) }
         }
         tenuresWithProgress.removeAll(keepingCapacity: true)
-        endHungTenures(world, now)
+        handleOverruns(world, now)
         beginStop(world, now)
         for input in turn.inputs { handleInput(input, world, now) }
         turn.inputs.removeAll(keepingCapacity: true)

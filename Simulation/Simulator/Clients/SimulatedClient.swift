@@ -183,7 +183,7 @@ package final class SimulatedClient: SimulatedProcess {
         var due = min(core.deadline, workerDeadline)
         if let probe, probe.isStepDue { due = min(due, probe.retryAt ?? .zero) }
         if acceptsNewWork, !isStopping { due = min(due, nextOperationAt) }
-        due = min(due, tenureManager.nextHangCheck)
+        due = min(due, tenureManager.nextWorkDeadline)
         if let stopDeadline { due = min(due, stopDeadline) }
         if let snapshotSave { due = min(due, snapshotSave.download.deadline) }
         for tenure in heldTenures { due = min(due, tenure.releaseAt) }

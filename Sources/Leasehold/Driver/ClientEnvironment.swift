@@ -28,6 +28,10 @@ package protocol ClientEnvironment: AnyObject, Sendable {
     func recordPoll()
     /// Records that a call of the program has changed the cluster. Any thread may call this.
     func recordProgress()
+    /// Records that the client has interrupted work at the end of its grace. That work needs real time to return.
+    func recordInterruption()
+    /// Suspends a task of the program until the simulated time has passed, or the task is cancelled.
+    func sleep(for duration: Duration) async
     /// Detaches the client's thread, which has ended.
     func detach()
 }

@@ -120,7 +120,7 @@ struct ClientEngine: ~Copyable {
                 submitWaitingCalls()
                 endPauses()
                 updateStaleness()
-                endHungTenures()
+                handleOverruns()
                 applyLossPolicies()
                 endCleanupWaits()
                 notifyReleaseFailures()
@@ -140,7 +140,7 @@ struct ClientEngine: ~Copyable {
 
     /// Lets the core send, waits, and handles its effects.
     private mutating func runTurn() throws(SystemError) {
-        var limit = min(stopLimit, stopDeadline ?? .never, tenures.nextHangCheck)
+        var limit = min(stopLimit, stopDeadline ?? .never, tenures.nextWorkDeadline)
         for body in cancelledBodies { limit = min(limit, body.deadline) }
         for pause in pauses { limit = min(limit, pause.end) }
         limit = min(limit, waitingCalls.nextDeadline, nextStalenessChange, drainDeadline, cleanupDeadline)
@@ -281,7 +281,8 @@ struct ClientEngine: ~Copyable {
     /// Stops all bodies, whose leases are released when they have returned (trap 60), and releases all other leases.
     private mutating func beginStop(_ deadline: MonotonicTime?, _ now: MonotonicTime) {
         let grace = tenures.all.compactMap { $0.withValidity { validity, _ in validity.grace } }.max() ?? .zero
-        stopLimit = min(stopLimit, deadline ?? now + grace + Nanoseconds(thread.configuration.requestTimeout))
+        let workEnd: MonotonicTime = now + grace + TenureValidity.returnAllowance
+        stopLimit = min(stopLimit, deadline ?? workEnd + Nanoseconds(thread.configuration.requestTimeout))
         guard stopDeadline == nil else { return }
         endAbandonedWaits()
         beginDrain(now)
@@ -332,13 +333,19 @@ struct ClientEngine: ~Copyable {
         tenures.updateWorkDeadline(of: tenure, &loop.cores[0], now: now)
     }
 
-    private mutating func endHungTenures() {
-        guard tenures.nextHangCheck != .never else { return }
+    private mutating func handleOverruns() {
+        guard tenures.nextWorkDeadline != .never else { return }
         let now = thread.now
-        for tenure in tenures.takeHungTenures(&loop.cores[0], now: now) {
-            endLostTenure(tenure, .hung, now)
-            // This may be the last body that a stopping client has waited for.
-            stopDeadline = stopDeadline.map { min($0, now) }
+        for (tenure, overrun) in tenures.takeOverruns(&loop.cores[0], now: now) {
+            switch overrun {
+            case .interrupted:
+                thread.environment?.recordInterruption()
+                if let work = tenure.handleInterruption() { thread.callbackQueue.run(work.cancel) }
+            case .hung:
+                endLostTenure(tenure, .hung, now)
+                // This may be the last body that a stopping client has waited for.
+                stopDeadline = stopDeadline.map { min($0, now) }
+            }
         }
     }
 

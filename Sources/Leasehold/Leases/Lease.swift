@@ -108,6 +108,34 @@ public class Lease: @unchecked Sendable {
         guard await tenure.waitForStop() else { throw CancellationError() }
     }
 
+    /// Sleeps until the time has passed, or the work is asked to stop. Use it between two polls, so that an idle worker
+    /// hands its lease over at once.
+    ///
+    /// ```swift
+    /// while !lease.isStopping {
+    ///     try lease.check()
+    ///     try await lease.sleep(for: .seconds(60))
+    /// }
+    /// ```
+    /// During the grace of an orderly stop, every call returns at once. So the loop must read ``isStopping``.
+    ///
+    /// Sleeping is no progress: a `progressTimeout` must be longer than the sleep. In tests, the sleep follows the clock of
+    /// an `InMemoryCluster`. With a `FakeLease`, it takes real time.
+    /// - Throws: ``LeaseLostError`` whenever ``check()`` would throw it. `CancellationError` if the task is cancelled,
+    ///   which includes a stop without a grace.
+    public func sleep(for duration: Duration) async throws {
+        await withTaskGroup { [tenure] group in
+            group.addTask { await tenure.sleep(for: duration) }
+            group.addTask { _ = await tenure.waitForStop() }
+            await group.next()
+            group.cancelAll()
+        }
+        if let loss { throw loss }
+        // The stop signal can wake this task before the cancellation has reached it.
+        let isWorkCancelled = tenure.withValidity { validity, _ in validity.isWorkCancelled }
+        if Task.isCancelled || isWorkCancelled { throw CancellationError() }
+    }
+
     /// Why an administrator is ending the lease; nil if no one is.
     ///
     /// The lease is still held for the time in ``validFor``, but no longer renewed. The body of `withLease` is cancelled
@@ -124,6 +152,12 @@ public class Lease: @unchecked Sendable {
     /// The call uses no network, and is cheap enough for an inner loop.
     public func check() throws(LeaseLostError) {
         if case .ended(let reason) = recordProgress() { throw tenure.lostError(reason) }
+    }
+
+    /// The error of every call, once the work can no longer use the lease. Reading it is no progress.
+    var loss: LeaseLostError? {
+        guard case .ended(let reason) = tenure.status else { return nil }
+        return tenure.lostError(reason)
     }
 
     /// Restarts the progress timeout of the work, and returns the status of this lease.

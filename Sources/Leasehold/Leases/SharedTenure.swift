@@ -30,19 +30,36 @@ final class SharedTenure: Sendable {
         var waiters: [Waiter] = []
         var lastWaiterID: UInt64 = 0
 
-        mutating func takeWaiters() -> [Waiter] {
-            defer { waiters = [] }
-            return waiters
+        mutating func hasFired(_ signal: Signal, now: MonotonicTime) -> Bool {
+            switch signal {
+            case .stop: validity.isStopping(now: now)
+            case .endOfUse: validity.endReason != nil || validity.interruptedAt != nil
+            case .end: validity.endReason != nil
+            }
         }
 
-        mutating func takeStopWaiters() -> [Waiter] {
-            defer { waiters.removeAll(where: \.awaitsStop) }
-            return waiters.filter(\.awaitsStop)
+        /// Removes the tasks whose signal has fired, and returns them.
+        mutating func takeWaiters(now: MonotonicTime) -> [Waiter] {
+            var fired: [Waiter] = []
+            for waiter in exchange(&waiters, with: []) {
+                if hasFired(waiter.signal, now: now) { fired.append(waiter) } else { waiters.append(waiter) }
+            }
+            return fired
         }
     }
 
-    /// A task that waits for the end, or for the stop signal. The ID identifies it if it is cancelled.
-    private typealias Waiter = (id: UInt64, awaitsStop: Bool, continuation: CheckedContinuation<Bool, Never>)
+    /// What a task can wait for. Each signal includes the ones below it.
+    private enum Signal {
+        /// The work should finish.
+        case stop
+        /// The grace of the work has ended.
+        case endOfUse
+        /// The tenure has ended.
+        case end
+    }
+
+    /// A task that waits for a signal. The ID identifies it if it is cancelled.
+    private typealias Waiter = (id: UInt64, signal: Signal, continuation: CheckedContinuation<Bool, Never>)
 
     /// The body that runs under a lease.
     struct Work: Sendable {
@@ -133,13 +150,22 @@ final class SharedTenure: Sendable {
     /// Waits for the end of the tenure. Returns nil if the calling task is cancelled.
     /// - Parameter isInBackground: The wait is not one of the program.
     func waitForEnd(isInBackground: Bool = false) async -> TenureEndReason? {
-        await wait(awaitsStop: false, isInBackground: isInBackground) ? endReason : nil
+        await wait(for: .end, isInBackground: isInBackground) ? endReason : nil
     }
 
-    /// Waits for the stop signal. Returns false if the calling task is cancelled.
-    func waitForStop() async -> Bool { await wait(awaitsStop: true, isInBackground: false) }
+    /// Waits in the background until the tenure or the grace of its work ends. Returns false if the calling task is
+    /// cancelled.
+    func waitForEndOfUse() async -> Bool { await wait(for: .endOfUse, isInBackground: true) }
 
-    private func wait(awaitsStop: Bool, isInBackground: Bool) async -> Bool {
+    /// Waits for the stop signal. Returns false if the calling task is cancelled.
+    func waitForStop() async -> Bool { await wait(for: .stop, isInBackground: false) }
+
+    /// Sleeps on the client's clock, until the time has passed or the calling task is cancelled.
+    func sleep(for duration: Duration) async {
+        if let environment { await environment.sleep(for: duration) } else { try? await Task.sleep(for: duration) }
+    }
+
+    private func wait(for signal: Signal, isInBackground: Bool) async -> Bool {
         if !isInBackground { environment?.beginWait() }
         defer { if !isInBackground { environment?.endWait() } }
         let id = state.withLock { state in
@@ -149,11 +175,9 @@ final class SharedTenure: Sendable {
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let result = state.withLock { state -> Bool? in
-                    if awaitsStop ? state.validity.isStopping(now: now) : state.validity.endReason != nil {
-                        return true
-                    }
+                    if state.hasFired(signal, now: now) { return true }
                     if Task.isCancelled { return false }
-                    state.waiters.append((id, awaitsStop, continuation))
+                    state.waiters.append((id, signal, continuation))
                     return nil
                 }
                 if let result { continuation.resume(returning: result) }
@@ -179,7 +203,7 @@ final class SharedTenure: Sendable {
     func finishWork() -> TenureEndReason? {
         let (reason, waiters) = state.withLock { state in
             state.work = nil
-            return (state.validity.finishWork(now: now), state.takeStopWaiters())
+            return (state.validity.finishWork(now: now), state.takeWaiters(now: now))
         }
         Self.resume(waiters)
         return reason.map(TenureEndReason.init)
@@ -191,7 +215,7 @@ final class SharedTenure: Sendable {
     /// Sets the stop signal, and starts the grace. Returns the body if it must be cancelled now.
     func stop() -> Work? {
         let (work, waiters) = state.withLock { state in
-            (state.validity.stop(now: now) == .cancelWork ? state.work : nil, state.takeStopWaiters())
+            (state.validity.stop(now: now) == .cancelWork ? state.work : nil, state.takeWaiters(now: now))
         }
         Self.resume(waiters)
         return work
@@ -226,6 +250,13 @@ final class SharedTenure: Sendable {
 
     var work: Work? { state.withLock { state in state.work } }
 
+    /// Resumes the tasks that wait for the end of the grace. Returns the body to cancel.
+    func handleInterruption() -> Work? {
+        let (work, waiters) = state.withLock { state in (state.work, state.takeWaiters(now: now)) }
+        Self.resume(waiters)
+        return work
+    }
+
     /// The result of ending a tenure.
     struct Ended {
         /// The body to cancel, if there is one.
@@ -236,7 +267,7 @@ final class SharedTenure: Sendable {
     /// has passed: then the client's thread finds the reason.
     func release() -> Bool {
         let waiters = state.withLock { state -> [Waiter]? in
-            state.validity.release(now: now) ? state.takeWaiters() : nil
+            state.validity.release(now: now) ? state.takeWaiters(now: now) : nil
         }
         Self.resume(waiters ?? [])
         return waiters != nil
@@ -247,7 +278,7 @@ final class SharedTenure: Sendable {
         let ended = state.withLock { state -> (Ended, [Waiter])? in
             guard state.validity.finish(reason) else { return nil }
             state.lastFailure = failure
-            return (Ended(work: state.validity.isReleased ? nil : state.work), state.takeWaiters())
+            return (Ended(work: state.validity.isReleased ? nil : state.work), state.takeWaiters(now: now))
         }
         Self.resume(ended?.1 ?? [])
         return ended?.0

@@ -72,8 +72,8 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
     var lateReleases: [RequestHandle] = []
     /// Leases that were dropped, or whose work hangs. A stopping client neither releases them nor waits for them.
     var expiringLeases: [LeaseHandle] = []
-    /// When the driver has to call ``takeHungTenures(_:now:)``.
-    package private(set) var nextHangCheck = MonotonicTime.never
+    /// When the driver has to call ``takeOverruns(_:now:)``.
+    package private(set) var nextWorkDeadline = MonotonicTime.never
     /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
     package var isDraining = false
     package internal(set) var isStopping = false
@@ -107,28 +107,32 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
 
     /// Follows the deadline of the work, after it has begun, has checked its lease (trap 52), or was asked to stop.
     package mutating func updateWorkDeadline(of tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
-        let (limit, deadline) = tenure.withValidity { validity, _ in (validity.renewalLimit, validity.hangDeadline) }
-        nextHangCheck = Swift.min(nextHangCheck, deadline)
+        let (limit, deadline) = tenure.withValidity { validity, _ in (validity.renewalLimit, validity.workDeadline) }
+        nextWorkDeadline = Swift.min(nextWorkDeadline, deadline)
         if let limit { core.limitRenewal(of: tenure.lease, until: limit, now: now) }
     }
 
-    /// Returns the tenures whose work has begun to hang. The driver finishes them as lost.
+    /// Returns the tenures whose work has missed a deadline. The driver interrupts the work, or finishes the tenure as
+    /// lost if the work hangs.
     ///
-    /// Their leases are no longer renewed. They are not released, because the work may still run (trap 60).
-    /// - Complexity: O(leases) at ``nextHangCheck``, otherwise O(1)
-    package mutating func takeHungTenures(_ core: inout ClientCore, now: MonotonicTime) -> [Tenure] {
-        guard now >= nextHangCheck else { return [] }
-        nextHangCheck = .never
-        var hung: [Tenure] = []
+    /// The lease of hung work is no longer renewed. It is not released, because the work may still run (trap 60).
+    /// - Complexity: O(leases) at ``nextWorkDeadline``, otherwise O(1)
+    package mutating func takeOverruns(
+        _ core: inout ClientCore, now: MonotonicTime
+    ) -> [(tenure: Tenure, overrun: TenureValidity.Overrun)] {
+        guard now >= nextWorkDeadline else { return [] }
+        nextWorkDeadline = .never
+        var overruns: [(tenure: Tenure, overrun: TenureValidity.Overrun)] = []
         for case .some(let tenure) in tenures {
-            let (isHung, deadline) = tenure.withValidity { ($0.detectHang(now: $1), $0.hangDeadline) }
-            if deadline > now { nextHangCheck = Swift.min(nextHangCheck, deadline) }
-            guard isHung else { continue }
+            let (overrun, deadline) = tenure.withValidity { ($0.detectOverrun(now: $1), $0.workDeadline) }
+            if deadline > now { nextWorkDeadline = Swift.min(nextWorkDeadline, deadline) }
+            guard let overrun else { continue }
+            overruns.append((tenure, overrun))
+            guard overrun == .hung else { continue }
             core.limitRenewal(of: tenure.lease, until: now, now: now)
             if isStopping { expiringLeases.append(tenure.lease) }
-            hung.append(tenure)
         }
-        return hung
+        return overruns
     }
 
     /// Transfers a lease to a queued claim. Returns nil if the tenure has ended.
@@ -159,7 +163,7 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         switch transition {
         // The deadline of the work may have passed during a transfer that has failed.
         case .renewed:
-            nextHangCheck = Swift.min(nextHangCheck, tenure.withValidity { validity, _ in validity.hangDeadline })
+            nextWorkDeadline = Swift.min(nextWorkDeadline, tenure.withValidity { validity, _ in validity.workDeadline })
         case .atRisk, .ending: break
         case .expired: core.limitRenewal(of: lease, until: now, now: now)
         case .lost: tenures[Int(lease.slot)] = nil

@@ -2,6 +2,9 @@ package import LeaseholdBase
 
 /// The work under a tenure: when it is cancelled, and what it learns when it has returned.
 extension TenureValidity {
+    /// How long work may take to return after the interruption at the end of its grace. Then it hangs.
+    package static let returnAllowance = Nanoseconds.seconds(1)
+
     /// Records that work begins. Returns true if it must be cancelled at once: the tenure has ended or is about to
     /// (trap 59), or the work was asked to stop.
     package mutating func beginWork(now: MonotonicTime) -> Bool {
@@ -52,7 +55,8 @@ extension TenureValidity {
         let status = status(now: now)
         guard case .held = status else { return status }
         if let resignation { return .ended(resignation) }
-        return hasWorkReturned ? .ended(pendingEndReason ?? .released) : status
+        if hasWorkReturned { return .ended(pendingEndReason ?? .released) }
+        return interruptedAt == nil ? status : .ended(.hung)
     }
 
     /// The stop signal: the work was asked to finish, or its lease is ending or has ended.
@@ -61,16 +65,41 @@ extension TenureValidity {
         return isStopRequested || pendingEndReason != nil
     }
 
-    /// When the work hangs, unless it returns or makes progress before.
-    var hangDeadline: MonotonicTime {
-        guard !hasWorkReturned, !isDropped, !isHung, endReason == nil else { return .never }
-        return min(graceEnd, progressTimeout.map { checkedAt + $0 } ?? .never)
+    /// Whether running work is cancelled, or is about to be: it was asked to stop, and gets no grace.
+    package var isWorkCancelled: Bool {
+        let isStoppedWithoutGrace = isStopRequested && !finishesInGrace
+        return isWorking && (isStoppedWithoutGrace || pendingEndReason != nil)
     }
 
-    /// Returns true once, when the work under a held lease has missed its deadline. The lease is lost from then on.
-    mutating func detectHang(now: MonotonicTime) -> Bool {
-        guard now >= hangDeadline, case .held = status(now: now) else { return false }
+    /// What happens to work that has missed a deadline.
+    package enum Overrun: Hashable, Sendable {
+        /// The grace has ended. The driver interrupts the work. The lease is still renewed, and is released if the work
+        /// returns within ``returnAllowance``.
+        case interrupted
+        /// The work hangs. The lease is lost.
+        case hung
+    }
+
+    /// When the work is interrupted or hangs, unless it returns or makes progress before.
+    var workDeadline: MonotonicTime {
+        guard !hasWorkReturned, !isDropped, !isHung, endReason == nil else { return .never }
+        return min(stopDeadline, progressDeadline)
+    }
+
+    private var stopDeadline: MonotonicTime { interruptedAt.map { $0 + Self.returnAllowance } ?? graceEnd }
+
+    private var progressDeadline: MonotonicTime { progressTimeout.map { checkedAt + $0 } ?? .never }
+
+    /// Reports each overrun once, when the work under a held lease has missed its deadline.
+    mutating func detectOverrun(now: MonotonicTime) -> Overrun? {
+        guard now >= workDeadline, case .held = status(now: now) else { return nil }
+        // Work without a grace was interrupted when it was asked to stop.
+        let awaitsInterruption = finishesInGrace && interruptedAt == nil
+        if awaitsInterruption, now < progressDeadline {
+            interruptedAt = now
+            return .interrupted
+        }
         isHung = true
-        return true
+        return .hung
     }
 }

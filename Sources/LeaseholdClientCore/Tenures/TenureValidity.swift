@@ -43,6 +43,8 @@ package struct TenureValidity: Hashable, Sendable {
     var isHung = false
     var hasWorkReturned = false
     var graceEnd = MonotonicTime.never
+    /// When the work was interrupted because its grace had ended. From then on, it cannot use the lease.
+    package internal(set) var interruptedAt: MonotonicTime?
     /// The claim that the lease is being transferred to. Meanwhile the lease is not held.
     private var successor: ClaimID?
     /// Somebody has seen the tenure as expired.

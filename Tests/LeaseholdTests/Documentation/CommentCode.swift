@@ -29,6 +29,13 @@ enum CommentCode {
         }
     }
 
+    static func polling(lease: Lease) async throws {
+        while !lease.isStopping {
+            try lease.check()
+            try await lease.sleep(for: .seconds(60))
+        }
+    }
+
     static func running(client: LeaseClient) async throws {
         @Sendable func serve(with client: LeaseClient) async throws {}
         try await withThrowingTaskGroup { group in

@@ -21,9 +21,9 @@ struct Billing: Service {
             "shop/billing", ttl: .seconds(3), value: address.utf8, onLoss: .exitProcess(after: .seconds(5))
         ) { leadership in
             logger.info("sends the invoices", metadata: ["token": "\(leadership.token)"])
-            while true {
-                try leadership.check()
-                try await Task.sleep(for: .milliseconds(100))  // your work, with the token in every write
+            while !leadership.isStopping {
+                try leadership.check()  // then do your work, with the token in every write
+                try await leadership.sleep(for: .milliseconds(100))
             }
         }
     }

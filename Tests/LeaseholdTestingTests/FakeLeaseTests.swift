@@ -21,9 +21,8 @@ struct FakeLeaseTests {
     @Test func lostLeaseRefusesChecksAndSaves() async {
         let fake = FakeLease()
         #expect(fake.lease.validFor > .zero)
-        await #expect(throws: LeaseholdError.notDone(.leaseLost(.expired))) {
-            try await consume(fake.lease) { _ in fake.lose() }
-        }
+        let loss = await #expect(throws: LeaseLostError.self) { try await consume(fake.lease) { _ in fake.lose() } }
+        #expect(loss?.reason == .expired)
         #expect(throws: LeaseLostError.self) { try fake.lease.check() }
         #expect(fake.record == nil && fake.lease.isStopping && fake.lease.validFor == .zero)
     }

@@ -47,12 +47,31 @@ struct RecordTests {
         await client.close()
     }
 
+    /// After a broken connection, the client repeats both saves, in either order.
+    @Test func overtakenSaveSucceedsAndKeepsItsTTL() async throws {
+        let client = cluster.client()
+        let lease = try await client.acquire("imports/orders", ttl: .seconds(86_400))
+        for round in 1...UInt8(12) {
+            let ttl = Duration.seconds(Int(round) * 3_600)
+            cluster.isolate(client)
+            let earlier = try await client.startCall { try await lease.save([round, 1], ttl: ttl) }
+            let later = try await client.startCall { try await lease.save([round, 2]) }
+            cluster.reconnect(client)
+            await cluster.advance(by: .seconds(10))
+            _ = try await (earlier.value, later.value)
+            let record = try await client.getRecord("imports/orders")
+            #expect(record?.content == [round, 2] && record?.ttl == ttl)
+            #expect(lease.record == record)
+        }
+        await client.close()
+    }
+
     @Test func revokedHolderCannotSave() async throws {
         let client = cluster.client()
         let lease = try await client.acquire("imports/orders", ttl: .seconds(15))
         try await lease.save("1".utf8)
         try await cluster.revoke(lease)
-        await #expect(throws: LeaseholdError.self) { try await lease.save("2".utf8) }
+        await #expect(throws: LeaseLostError.self) { try await lease.save("2".utf8) }
         #expect(try await client.getRecord("imports/orders")?.contentString == "1")
         await client.close()
     }

@@ -99,9 +99,8 @@ struct CallTests {
             try await lease.update(value: [UInt8](repeating: 0, count: 5_000))
         }
         try await lease.release()
-        await #expect(throws: LeaseholdError.notDone(.leaseLost(.released))) {
-            try await lease.update(value: "late".utf8)
-        }
+        let loss = await #expect(throws: LeaseLostError.self) { try await lease.update(value: "late".utf8) }
+        #expect(loss?.reason == .released)
         await client.close()
     }
 

@@ -147,7 +147,7 @@ extension LeaseClient {
     /// Whether an error of a body only says that it was interrupted.
     private static func reportsInterruption(_ error: any Error) -> Bool {
         switch error {
-        case is CancellationError, is LeaseLostError, LeaseholdError.notDone(.leaseLost): true
+        case is CancellationError, is LeaseLostError: true
         default: (error as? LeaseholdError)?.isStop == true
         }
     }

@@ -3,8 +3,10 @@ internal import LeaseholdClientCore
 
 /// The lease is no longer held.
 ///
-/// ``Lease/check()`` throws this error, and so does `withLease` if the lease was lost before its body returned.
-/// ``Lease/waitUntilLost()`` returns it.
+/// ``Lease/check()`` and the other calls of a ``Lease`` throw this error, and so does `withLease` if the lease was lost
+/// before its body returned. ``Lease/waitUntilLost()`` returns it.
+///
+/// The error says nothing about a write that was in flight. That write may have taken effect.
 public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The name of the lease.
     public let name: String

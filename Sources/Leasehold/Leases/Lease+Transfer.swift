@@ -20,7 +20,8 @@ extension Lease {
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Returns: The token of the new holder.
     /// - Throws: `.refused(.notWaiting)` if the claim is not in the queue, and `.refused(.transferBlocked)` if its
-    ///   capacity does not allow the other holders, or an earlier waiter has a smaller capacity.
+    ///   capacity does not allow the other holders, or an earlier waiter has a smaller capacity. ``LeaseLostError`` if the
+    ///   lease is lost before the transfer has taken effect.
     @discardableResult
     public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws -> Token {
         let successor = LeaseholdBase.ClaimID(claim.rawValue)
@@ -31,7 +32,9 @@ extension Lease {
                 _ = tenure.end(.transferred(to: successor))
                 return Token(rawValue: tenure.token.rawValue &+ 1)
             }
-            return try await thread.call(TransferRequest(tenure: tenure, successor: successor), timeout: timeout)
+            do throws(LeaseholdError) {
+                return try await thread.perform(TransferRequest(tenure: tenure, successor: successor), timeout: timeout)
+            } catch { throw tenure.errorOfFailedTransfer(error) }
         }
         if let transfer {
             return try await withTaskCancellationHandler {
@@ -41,7 +44,21 @@ extension Lease {
             }
         }
         guard case .ended(let reason) = tenure.status else { preconditionFailure("an unusable lease stays so") }
-        throw LeaseholdError.notDone(.leaseLost(reason))
+        throw tenure.lostError(reason)
+    }
+}
+
+extension SharedTenure {
+    /// Returns the error for the caller of a transfer that has failed.
+    fileprivate func errorOfFailedTransfer(_ error: LeaseholdError) -> any Error {
+        switch (error, endReason) {
+        // An unknown outcome ends the tenure too, but the caller must learn that the successor may hold the lease.
+        case (.unknown, _): error.forCaller
+        case (_, let reason?): lostError(reason)
+        // The deadline had passed, and the client has not reported that yet.
+        case (.refused(.ended), nil): lostError(.expiredLocally)
+        default: error.forCaller
+        }
     }
 }
 

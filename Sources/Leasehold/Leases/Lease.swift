@@ -37,8 +37,9 @@ public class Lease: @unchecked Sendable {
 
     /// A fencing token. Each grant of a lease has a higher token than the one before.
     ///
-    /// Send it to the resource with every write. Its text is the decimal number.
-    public struct Token: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// Send it to the resource with every write. Its text is the decimal number. `Codable` uses that text, as the HTTP
+    /// interface does, because many JSON parsers would round such a large number.
+    public struct Token: RawRepresentable, Hashable, Comparable, Sendable, LosslessStringConvertible, Codable {
         /// The number.
         public let rawValue: UInt64
 
@@ -46,6 +47,28 @@ public class Lease: @unchecked Sendable {
         public init(rawValue: UInt64) { self.rawValue = rawValue }
 
         init(_ token: FencingToken) { rawValue = token.rawValue }
+
+        /// Parses a text such as `173`. Returns nil for any other text, such as a claim ID, a sign or a leading zero.
+        public init?(_ description: String) {
+            guard let number = UInt64(description), String(number) == description else { return nil }
+            rawValue = number
+        }
+
+        /// Decodes a string such as `"173"`.
+        public init(from decoder: any Decoder) throws {
+            let container = try decoder.singleValueContainer()
+            guard let token = Token(try container.decode(String.self)) else {
+                throw DecodingError.dataCorruptedError(
+                    in: container, debugDescription: "a fencing token is a string of decimal digits")
+            }
+            self = token
+        }
+
+        /// Encodes the number as a string.
+        public func encode(to encoder: any Encoder) throws {
+            var container = encoder.singleValueContainer()
+            try container.encode(description)
+        }
 
         /// Whether the left token is older. Both must belong to the same lease name.
         public static func < (left: Token, right: Token) -> Bool { left.rawValue < right.rawValue }
@@ -186,11 +209,13 @@ public class Lease: @unchecked Sendable {
     /// - Parameters:
     ///   - value: At most 4 KiB, for example an address or the progress.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
-    /// - Throws: `.refused(.ended)` if the cluster has ended the claim; `.notDone(.leaseLost)` if the lease was already
-    ///   lost.
+    /// - Throws: ``LeaseLostError`` if the lease is lost before or during the call. The value may have changed
+    ///   nevertheless. Otherwise ``LeaseholdError``.
     public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws {
-        if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
-        try await thread?.call(CoreRequest.update(tenure, [UInt8](value)), timeout: timeout)
+        if let loss { throw loss }
+        do { try await thread?.call(CoreRequest.update(tenure, [UInt8](value)), timeout: timeout) } catch {
+            throw loss ?? error
+        }
     }
 
     /// Releases the lease, so that others need not wait until it expires. Any task may call this, also repeatedly.

@@ -78,7 +78,11 @@ public final class Registration: Sendable {
             return state.tenure
         }
         guard let tenure, case .held = tenure.status else { return }
-        do throws(LeaseholdError) { try await sendValue(under: tenure, timeout) } catch { throw error.forCaller }
+        do throws(LeaseholdError) { try await sendValue(under: tenure, timeout) } catch {
+            // The cluster has ended this registration, and the next one has the new value.
+            if error.errorClass == .ended { return }
+            throw error.forCaller
+        }
     }
 
     /// Sends the newest value.

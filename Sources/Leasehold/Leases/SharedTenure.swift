@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdSystem
@@ -23,6 +24,7 @@ final class SharedTenure: Sendable {
         var work: Work?
         /// The newest known record, or its absence, with the version of that knowledge.
         var record: (value: LeaseRecord?, version: UInt64) = (nil, 0)
+        var saves = SaveSequence()
         var isLeaving = false
         /// The transfer that the holder has begun.
         var transfer: Task<Lease.Token, any Error>?
@@ -249,6 +251,16 @@ final class SharedTenure: Sendable {
     // MARK: For the client's thread
 
     var work: Work? { state.withLock { state in state.work } }
+
+    /// See ``SaveSequence/submit(_:timeout:_:now:)``.
+    func submitSave(
+        _ write: RecordWrite, timeout: Nanoseconds, _ core: inout ClientCore, now: MonotonicTime
+    ) throws(SubmissionError) -> (request: RequestHandle, ttl: Nanoseconds?) {
+        // Only the client's thread uses the sequence, so the core need not run under the lock.
+        var saves = state.withLock { $0.saves }
+        defer { state.withLock { [saves] in $0.saves = saves } }
+        return try saves.submit(write, timeout: timeout, &core, now: now)
+    }
 
     /// Resumes the tasks that wait for the end of the grace. Returns the body to cancel.
     func handleInterruption() -> Work? {

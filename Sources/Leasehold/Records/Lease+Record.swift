@@ -1,6 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdSystem
 
 /// The record of a lease that is held.
 extension Lease {
@@ -14,7 +15,8 @@ extension Lease {
     /// longer held, so a former holder never overwrites the progress of its successor.
     ///
     /// The call retries through an outage while the lease is held. It also works while a body stops, although its task
-    /// is cancelled. It counts as progress of the work. Of calls that overlap, the later one wins.
+    /// is cancelled. It counts as progress of the work. Of calls that overlap, the later one wins. The `ttl` of the
+    /// earlier call still takes effect, unless the later call names one.
     ///
     /// ```swift
     /// try await client.withLease("imports/orders", ttl: .seconds(15)) { lease in
@@ -33,8 +35,9 @@ extension Lease {
     ///     capacity above 1.
     ///   - timeout: Limits the whole call. The default is the TTL of the lease.
     /// - Returns: The new version.
-    /// - Throws: `.notDone(.leaseLost)` or `.refused(.ended)` after a loss; `.refused(.versionMismatch)`. After
-    ///   `.unknown`, or a ``LeaseLostError`` during the call, ``record`` may be outdated.
+    /// - Throws: ``LeaseLostError`` if the lease is lost before or during the call; `.refused(.versionMismatch)` only if
+    ///   the call names a version. After a loss or `.unknown`, the write may have taken effect, so ``record`` may be
+    ///   outdated.
     @discardableResult
     public func save(
         _ content: some Sequence<UInt8>, ttl: Duration? = nil, replacing version: UInt64? = nil,
@@ -51,35 +54,37 @@ extension Lease {
     private func write(_ content: [UInt8]?, ttl: Duration?, replacing version: UInt64?, timeout: Duration?) async throws
         -> UInt64
     {
-        if case .ended(let reason) = recordProgress() { throw LeaseholdError.notDone(.leaseLost(reason)) }
+        try check()
         let write = RecordWrite(
             name: name, content: content, version: version, claim: .keep(tenure.details.claim),
             ttl: ttl.map { Nanoseconds($0) })
-        let written: UInt64
+        let written: SaveRequest.Answer
         if let thread {
             defer { _ = recordProgress() }
             let timeout = timeout ?? Duration(tenure.details.ttl)
             do {
                 written = try await writeUntilLost(write, through: thread, timeout: timeout)
-            } catch LeaseholdError.refused(.versionMismatch(let current)) where version == nil && ttl == nil {
+            } catch LeaseholdError.refused(.versionMismatch(let current)) where version == nil {
                 // A later write of this lease has overtaken this one, which counts as replaced at once.
                 return current
-            }
+            } catch { throw loss ?? error }
         } else {
-            written = try nextFakeVersion(for: write)
+            written = (try nextFakeVersion(for: write), ttl)
         }
-        let saved = content.map { LeaseRecord(name: name, content: $0, version: written, ttl: ttl ?? record?.ttl) }
-        tenure.setRecord(saved, version: written)
-        return written
+        let saved = content.map {
+            LeaseRecord(name: name, content: $0, version: written.version, ttl: written.ttl ?? record?.ttl)
+        }
+        tenure.setRecord(saved, version: written.version)
+        return written.version
     }
 
-    /// Writes a record until the tenure ends. The cancellation that stops a body does not end the write.
+    /// Writes a record for as long as the work may use the lease. The cancellation that stops a body does not end the write.
     private func writeUntilLost(_ write: RecordWrite, through thread: ClientThread, timeout: Duration) async throws
-        -> UInt64
+        -> SaveRequest.Answer
     {
-        let call = TypedCall(CoreRequest.write(write), timeout: timeout)
+        let call = TypedCall(SaveRequest(write: write, tenure: tenure), timeout: timeout)
         let watching = Task { [tenure] in
-            if await tenure.waitForEnd(isInBackground: true) != nil { thread.enqueue(.abandon(call)) }
+            if await tenure.waitForEndOfUse() { thread.enqueue(.abandon(call)) }
         }
         defer { watching.cancel() }
         do throws(LeaseholdError) {
@@ -88,9 +93,34 @@ extension Lease {
                 // The last save of an interrupted body must not delay a shutdown during an outage.
                 if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
             }
-        } catch {
-            if error.forCaller is CancellationError, let reason = tenure.endReason { throw tenure.lostError(reason) }
-            throw error.forCaller
+        } catch { throw error.forCaller }
+    }
+}
+
+/// A save or a deletion by the holder.
+private struct SaveRequest: CallRequest {
+    /// The new version, and the TTL that the write has set, if any.
+    typealias Answer = (version: UInt64, ttl: Duration?)
+
+    let write: RecordWrite
+    let tenure: SharedTenure
+    /// It may be the TTL of an earlier save: see ``SaveSequence``.
+    let sentTTL = Monitor<Nanoseconds?>(nil)
+
+    var traits: CallTraits { CallTraits(event: .record) }
+
+    func submit(
+        to engine: inout ClientEngine, timeout: Nanoseconds, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        let (request, ttl) = try tenure.submitSave(write, timeout: timeout, &engine.loop.cores[0], now: now)
+        sentTTL.withLock { $0 = ttl }
+        return request
+    }
+
+    func convert(_ answer: RequestAnswer, of _: Call, in _: inout ClientEngine) throws(LeaseholdError) -> Answer {
+        guard case .outcome(.recordWritten(let version, _, _)) = answer else {
+            throw LeaseholdError(unexpected: answer)
         }
+        return (version, sentTTL.withLock { $0 }.map { Duration($0) })
     }
 }

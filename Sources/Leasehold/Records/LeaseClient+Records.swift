@@ -53,17 +53,12 @@ extension LeaseClient {
 extension ClientThread {
     /// Writes a record, and returns its version.
     func write(_ write: RecordWrite, timeout: Duration?) async throws -> UInt64 {
-        try await call(CoreRequest.write(write), timeout: timeout)
-    }
-}
-
-extension CoreRequest<UInt64> {
-    static func write(_ write: RecordWrite) -> Self {
-        Self(.record) { core, timeout, now throws(SubmissionError) in
+        let request = CoreRequest<UInt64>(.record) { core, timeout, now throws(SubmissionError) in
             try core.writeRecord(write, timeout: timeout, now: now)
         } answer: {
             if case .outcome(.recordWritten(let version, _, _)) = $0 { version } else { nil }
         }
+        return try await call(request, timeout: timeout)
     }
 }
 

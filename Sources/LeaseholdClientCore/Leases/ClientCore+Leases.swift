@@ -1,3 +1,4 @@
+import LeaseModel
 package import LeaseholdBase
 
 /// Managed leases: those that the client renews until they are lost or released.
@@ -31,6 +32,24 @@ extension ClientCore {
     /// Reports the loss of a lease, and completes the request that waited for news of it.
     mutating func lose(_ index: Int, _ reason: LossReason) {
         if let request = leases.lose(index, reason, &context) { completeDeferred(request) }
+    }
+
+    /// Loses a lease if the cluster has refused a save or an update because its claim has ended. Otherwise the work would
+    /// go on until the next renewal.
+    /// - Complexity: O(leases) for such a refusal.
+    mutating func loseLease(ofRefused request: Int, _ error: LeaseError) {
+        let reason: LossReason
+        switch error {
+        case .ended(let end): reason = LossReason(end)
+        case .claimUnknown: reason = .claimUnknown
+        default: return
+        }
+        guard let claim = requests[request].command?.writingClaim else { return }
+        for index in leases.indices where leases[index].isManaged {
+            // The result of a transfer says how its lease has ended.
+            if case .transferring = leases[index].phase { continue }
+            if leases[index].details.claim == claim.id, leases[index].details.name == claim.name { lose(index, reason) }
+        }
     }
 
     /// Loses a lease whose grant arrived too late, and releases it for others (trap 66).
@@ -79,5 +98,18 @@ extension ClientCore {
         if lastFailure != nil, delay < leases[index].details.ttl / 3 { return .expiredLocally }
         let wasPaused = deadline < leases[index].expiresAt && delay >= ClientTiming.pauseThreshold
         return wasPaused ? .processPaused(delay) : .expiredLocally
+    }
+}
+
+extension Command.Operation {
+    /// The claim under which the command changes a value or a record, and which it keeps.
+    fileprivate var writingClaim: ClaimReference? {
+        switch self {
+        case .update(let update): return update.claim
+        case .writeRecord(let write):
+            guard case .keep(let claim) = write.claim else { return nil }
+            return ClaimReference(id: claim, name: write.name)
+        default: return nil
+        }
     }
 }

@@ -381,6 +381,7 @@ extension ClientCore {
     mutating func complete(_ index: Int, with result: RequestResult) {
         guard requests[index].kind != .undo else { return requests.complete(index) }
         if requests[index].kind == .transferLease, !resolveTransfer(index, result) { return }
+        if case .done(.outcome(.refused(let error))) = result { loseLease(ofRefused: index, error) }
         leaveQueue(index)
         requests.clearMayWait(index)
         if requests[index].queuePosition > 0, requests[index].isManaged {

@@ -183,6 +183,9 @@ extension ClientCore {
         completeUnanswered(index, .abandoned)
     }
 
+    /// Whether a request has no result yet.
+    package func isPending(_ request: RequestHandle) -> Bool { requests.index(of: request) != nil }
+
     /// Whether a request gives up a claim, or saves its value.
     package func endsOrUpdatesClaim(_ request: RequestHandle) -> Bool {
         switch requests.index(of: request).flatMap({ requests[$0].command }) {

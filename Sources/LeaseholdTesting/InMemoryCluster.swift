@@ -97,45 +97,67 @@ public final class InMemoryCluster: Sendable {
     /// renewals, expirations, and grants to waiting clients.
     ///
     /// The tasks of the test may still be running.
-    public func advance(by time: Duration) async {
-        let (seconds, attoseconds) = time.components
-        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
-            let work: @Sendable () -> Void = {
-                self.advance(by: .seconds(seconds) + Nanoseconds(attoseconds / 1_000_000_000))
-                continuation.resume()
-            }
-            // This blocks until all clients are idle, and must not block a thread of the pool.
-            do throws(SystemError) { _ = try SystemThread(name: "lease-test-clock", work) } catch { work() }
-        }
-    }
+    public func advance(by time: Duration) async { _ = await advance(by: time, stopsAtEvent: false) }
 
-    /// Runs a body, and keeps advancing the time until the body returns. Timeouts, retries and sleeps on ``clock``
-    /// then take almost no real time.
+    /// Runs a body on the caller's actor, and keeps advancing the time until the body returns. The body then need not
+    /// wait for timeouts, retries and sleeps on ``clock``.
+    ///
+    /// A long wait costs about as much as ``advance(by:)`` for the same time: up to a second of real time for 15 minutes
+    /// in a debug build, and more with many leases.
     ///
     /// The time also advances while the body computes, so the total differs between runs. Use ``advance(by:)`` to
     /// test what holds at an exact time.
     public func withAdvancingTime<Result>(
         _ body: nonisolated(nonsending) () async throws -> Result
     ) async rethrows -> Result {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { while !Task.isCancelled { await self.advance(by: Duration.milliseconds(100)) } }
-            defer { group.cancelAll() }
-            return try await body()
+        // This child task is cancelled and awaited when the body has ended.
+        async let _: Void = advanceUntilCancelled()
+        return try await body()
+    }
+
+    /// Each step starts a thread, and lets the tasks of the test run. So the steps are short while the test is busy, and
+    /// grow while it only waits.
+    @concurrent private func advanceUntilCancelled() async {
+        let stepRange = Duration.milliseconds(100)...(.seconds(60))
+        var step = stepRange.lowerBound
+        while !Task.isCancelled {
+            let hasOnlyWaited = await advance(by: step, stopsAtEvent: true)
+            step = hasOnlyWaited ? min(step * 2, stepRange.upperBound) : stepRange.lowerBound
         }
     }
 
-    private func advance(by time: Nanoseconds) {
-        let end = state.withLock { state in
-            state.addAdvancingTasks(1)
-            return state.now + max(.zero, time)
+    /// Returns whether a task of the test has waited all the time, and nothing has happened to the test.
+    /// - Parameter stopsAtEvent: Whether to return as soon as something happens to the test.
+    private func advance(by time: Duration, stopsAtEvent: Bool) async -> Bool {
+        let (seconds, attoseconds) = time.components
+        let time: Nanoseconds = .seconds(seconds) + Nanoseconds(attoseconds / 1_000_000_000)
+        return await withCheckedContinuation { continuation in
+            let work: @Sendable () -> Void = {
+                continuation.resume(returning: self.advanceOnThisThread(by: time, stopsAtEvent: stopsAtEvent))
+            }
+            // This blocks until all clients are idle, and must not block a thread of the pool.
+            do throws(SystemError) { _ = try SystemThread(name: "lease-test-clock", work) } catch { work() }
         }
-        var hasArrived = false
-        while !hasArrived {
-            hasArrived = state.wait { state in state.isIdle ? !state.step(upTo: end) : nil }
+    }
+
+    private func advanceOnThisThread(by time: Nanoseconds, stopsAtEvent: Bool) -> Bool {
+        let (end, eventsBefore) = state.withLock { state in
+            state.addAdvancingTasks(1)
+            return (state.now + max(.zero, time), state.events)
+        }
+        var isOver = false
+        while !isOver {
+            isOver = state.wait { state -> Bool? in
+                guard state.isIdle else { return nil }
+                return (stopsAtEvent && state.events != eventsBefore) || !state.step(upTo: end)
+            }
             state.wakeSleepingTasks()
         }
-        state.wait { state in state.isIdle ? () : nil }
-        state.withLock { $0.addAdvancingTasks(-1) }
+        return state.wait { state -> Bool? in
+            guard state.isIdle else { return nil }
+            defer { state.addAdvancingTasks(-1) }
+            return state.isAwaited && state.events == eventsBefore
+        }
     }
 
     /// Isolates a client from the cluster. All messages are lost, and neither side gets an error.

@@ -51,6 +51,8 @@ struct InMemoryClusterState: @unchecked Sendable {
     private var unconsumed: [ConnectionID: [UInt8]] = [:]
     /// Changes whenever the test acts, or a client acts for it.
     private var actionCount = 0
+    /// How many calls of the test have completed, including checks of a lease.
+    private var completedCallCount = 0
     /// Tasks of the test that wait for a client, or work under its leases.
     private var waitingTaskCount = 0
     /// How many tasks of the test are advancing the time.
@@ -117,6 +119,9 @@ struct InMemoryClusterState: @unchecked Sendable {
     /// While this value does not change, the test only waits. A loop that wakes and sleeps again does not change it.
     var activity: (actions: Int, sleeps: Int) { (actionCount, sleeps.count) }
 
+    /// Like ``activity``, but it also changes when a call completes, before the calling task has run.
+    var events: (actions: Int, sleeps: Int, calls: Int) { (actionCount, sleeps.count, completedCallCount) }
+
     /// Records that tasks of the test start or stop advancing the time.
     mutating func addAdvancingTasks(_ count: Int) {
         advancingTaskCount += count
@@ -126,10 +131,16 @@ struct InMemoryClusterState: @unchecked Sendable {
     }
 
     /// Records that the test has checked a lease, or completed a call that changed nothing.
-    mutating func recordPoll() { wasUsed = true }
+    mutating func recordPoll() {
+        wasUsed = true
+        completedCallCount &+= 1
+    }
 
     /// Records that a call has changed the cluster. A test that makes such calls is busy, and does not wait for the time.
-    mutating func recordProgress() { (wasUsed, pollingLooks) = (true, 0) }
+    mutating func recordProgress() {
+        recordPoll()
+        pollingLooks = 0
+    }
 
     /// Counts a look of the watchdog, if the test has used a client or a lease since the last one. Returns the counts of
     /// such looks; nil if this one does not count.

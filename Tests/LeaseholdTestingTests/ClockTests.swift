@@ -19,6 +19,13 @@ struct ClockTests {
         #expect(try await task.value == .seconds(30))
     }
 
+    @Test func advancingTimeSkipsALongSleep() async throws {
+        let cluster = InMemoryCluster()
+        let start = cluster.clock.now
+        try await cluster.withAdvancingTime { try await cluster.clock.sleep(for: .seconds(900)) }
+        #expect(start.duration(to: cluster.clock.now) >= .seconds(900))
+    }
+
     @Test func sleepUntilNowReturnsAtOnce() async throws { try await cluster.clock.sleep(for: .zero) }
 
     @Test func cancellationEndsCurrentAndLaterSleeps() async throws {

@@ -80,7 +80,54 @@ struct IsolationTests {
         }
     }
 
+    /// The public functions that take a closure which is neither `@Sendable` nor synchronous.
+    enum Function: CaseIterable {
+        case withLease, withSharedLease, withPermit, withLeases, lead, register, runJobOncePer, runJobOnceFor
+        case runService, fakeLeaseRun, withAdvancingTime
+    }
+
+    /// Records on which actor it is called.
+    private final class Witness {
+        var actors: [ObjectIdentifier?] = []
+
+        nonisolated(nonsending) func look() async {
+            for _ in 0..<2 {
+                actors.append((#isolation as (any Actor)?).map { ObjectIdentifier($0) })
+                await Task.yield()
+            }
+        }
+    }
+
+    private actor Caller {
+        /// The closures do not capture `self`, so only the function can keep them on this actor.
+        func staysOnActor(in function: Function, _ client: LeaseClient, _ cluster: InMemoryCluster) async throws -> Bool
+        {
+            let witness = Witness()
+            switch function {
+            case .withLease: try await client.withLease("a") { _ in await witness.look() }
+            case .withSharedLease: try await client.withSharedLease("a") { _ in await witness.look() }
+            case .withPermit: try await client.withPermit("a", of: 2) { _ in await witness.look() }
+            case .withLeases: try await client.withLeases(["a"]) { _ in await witness.look() }
+            case .lead: try await client.lead("a") { _ in await witness.look() }
+            case .register: try await client.register("a", value: [1]) { _ in await witness.look() }
+            case .runJobOncePer: try await client.runJob("a", oncePer: .day) { _ in await witness.look() }
+            case .runJobOnceFor: try await client.runJob("a", onceFor: "1") { _ in await witness.look() }
+            case .runService: try await client.runService { await witness.look() }
+            case .fakeLeaseRun: try await FakeLease().run { _ in await witness.look() }
+            case .withAdvancingTime: await cluster.withAdvancingTime { await witness.look() }
+            }
+            return witness.actors == [ObjectIdentifier(self), ObjectIdentifier(self)]
+        }
+    }
+
     let client = InMemoryCluster().client()
+
+    @Test(arguments: Function.allCases) func closureRunsOnTheActorOfItsCaller(function: Function) async throws {
+        let cluster = InMemoryCluster()
+        let client = cluster.client()
+        #expect(try await Caller().staysOnActor(in: function, client, cluster))
+        await client.close()
+    }
 
     @Test func bodiesUseTheStateOfTheirActorAndLocalVariables() async throws {
         let (state, local, result) = try await Importer().importAll(with: client)

@@ -47,13 +47,21 @@ extension LeaseClient {
     /// ``LossPolicy`` applies.
     public func runService(_ service: nonisolated(nonsending) () async throws -> Void) async throws {
         do {
-            try await withTaskCancellationHandler {
-                try await service()
-            } onCancel: { [thread] in
-                thread.stop(within: .seconds(1))
-            }
+            try await runClosingOnCancellation(service, isolation: #isolation)
         } catch  where isDraining {
             guard error is CancellationError || error as? LeaseholdError == .notDone(.stopped) else { throw error }
+        }
+    }
+
+    /// The closure must capture `isolation`. Otherwise it leaves the caller's actor, and the compiler reports no error.
+    private func runClosingOnCancellation(
+        _ service: nonisolated(nonsending) () async throws -> Void, isolation: isolated (any Actor)?
+    ) async throws {
+        try await withTaskCancellationHandler {
+            _ = isolation
+            try await service()
+        } onCancel: { [thread] in
+            thread.stop(within: .seconds(1))
         }
     }
 }

@@ -23,7 +23,8 @@ struct EventTests {
         .requestCompleted(.get, .microseconds(1_250), nil), .connected(address: "n1:7401"),
         .disconnected(address: "n1:7401"), .connectFailed(address: "n1:7401"), .clusterChanged(from: "1", to: "2"),
         .identityExpires("the certificate expires"), .fileUnusable("tls.key is empty"), .eventsDropped(3),
-        .waitingForOwnLease(name: "jobs/a", token: token),
+        .waitingForOwnLease(name: "jobs/a", token: token), .successDelayed(name: "jobs/a", token: token),
+        .successNotRecorded(name: "jobs/a", token: token, .unknown(.timedOut)),
         .registered(name: "services/a", claimID: Lease.ClaimID(rawValue: 7), token: token, remaining: .seconds(9)),
     ]
 

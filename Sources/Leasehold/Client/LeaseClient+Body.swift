@@ -15,7 +15,7 @@ struct WorkOptions: Sendable {
         (self.grace, self.progressTimeout, self.onLoss, self.timeout) = (grace, progressTimeout, onLoss, timeout)
     }
 
-    /// How long a body may take to return after it was asked to stop. Then it hangs.
+    /// How long a body may use its lease after it was asked to stop.
     static func stopLimit(grace: Duration) -> Duration { grace > .zero ? grace : .seconds(10) }
 }
 
@@ -169,14 +169,26 @@ extension LeaseClient {
         // A body that has released the lease itself knows the result. The claim may have expired since.
         let wasReleased = tenure.isReleased
         do throws(LeaseholdError) {
-            return try await thread.releaseAfterBody(tenure, timeout: limit)
+            let reason = try await thread.releaseAfterBody(tenure, timeout: limit)
+            if tenure.recordsSuccess, reason != .released {
+                reportUnrecordedSuccess(of: tenure, .refused(.ended(reason)))
+            }
+            return reason
         } catch {
+            if tenure.recordsSuccess {
+                reportUnrecordedSuccess(of: tenure, error)
+                return nil
+            }
             // A release that nobody waits for any more continues. The client's thread reports its failure.
             if !wasReleased, error != .unknown(.cancelled), error != .notDone(.cancelled) {
                 thread.callbackQueue.warn(.releaseFailed(name: tenure.name, token: tenure.token, error))
             }
             return nil
         }
+    }
+
+    private func reportUnrecordedSuccess(of tenure: SharedTenure, _ error: LeaseholdError) {
+        thread.callbackQueue.warnAtOnce(.successNotRecorded(name: tenure.name, token: tenure.token, error))
     }
 }
 

@@ -50,8 +50,9 @@ extension LeaseClient {
     ///
     /// The client is drained (``drain()``), and new acquires fail from now on. All bodies are asked to stop
     /// (``Lease/isStopping``), and their leases are released when they have returned. All other leases are released at
-    /// once, and calls in flight are completed. A lease whose body outlasts its grace is left to expire, and so is a
-    /// ``Lease`` that the program has dropped. The call does not wait for that.
+    /// once, and calls in flight are completed. A body is cancelled at the end of its grace. If it still runs a second
+    /// later, its lease is left to expire, and so is a ``Lease`` that the program has dropped. The call does not wait for
+    /// that.
     ///
     /// A body that calls this cannot wait for itself: the call then returns at once.
     ///
@@ -64,7 +65,7 @@ extension LeaseClient {
     /// If the calling task is cancelled, the limit becomes zero. Further calls have no effect. A closed client cannot
     /// be started again.
     /// - Parameter limit: After this time, the remaining leases are lost with ``TenureEndReason/stopped``, and expire.
-    ///   By default, each body gets its whole grace, or ten seconds without one.
+    ///   By default, each body gets its whole grace and that second, or ten seconds without a grace.
     public func close(within limit: Duration? = nil) async {
         thread.stop(within: limit)
         if HeldLeases.isInBody(of: thread) { return }

@@ -35,6 +35,8 @@ struct CallTraits: Sendable {
     var waitsForever = false
     /// Whether the request would never end by itself, so that it ends when the client drains.
     var endsWhenDraining = false
+    /// The tenure of the job whose success the request records.
+    var succeededJob: SharedTenure?
 }
 
 /// A request that changes no state of the engine. `history(of:timeout:)` is a short example.

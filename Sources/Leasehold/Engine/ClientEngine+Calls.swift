@@ -21,6 +21,7 @@ extension ClientEngine {
             call.isFinished = true
             return continuation.resume(returning: .success(()))
         }
+        if let tenure = call.traits.succeededJob { beginSuccessWait(of: call, tenure, now) }
         let deadline: MonotonicTime = call.traits.waitsForever ? .never : now + timeout(of: call)
         let entry = WaitingCalls.Entry(call: call, continuation: continuation, deadline: deadline)
         // Earlier calls come first.

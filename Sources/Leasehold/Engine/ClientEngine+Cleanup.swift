@@ -14,6 +14,20 @@ extension ClientEngine {
         stopDeadline = stopDeadline.map { min($0, now + CleanupTimer.shortLimit) }
     }
 
+    /// A call that records a success is no cleanup, until the client stops or its caller is cancelled.
+    mutating func beginSuccessWait(of call: Call, _ tenure: SharedTenure, _ now: MonotonicTime) {
+        successWaits.append(SuccessWait(call: call, tenure: tenure, write: FinalWrite(now: now)))
+        if stopDeadline != nil { limitWait(of: call, releasing: tenure, now) }
+    }
+
+    mutating func reportLongSuccessWaits() {
+        successWaits.removeAll { $0.call.isFinished }
+        for index in successWaits.indices where successWaits[index].write.nextAction(now: thread.now) == .warn {
+            let tenure = successWaits[index].tenure
+            thread.callbackQueue.warn(.successDelayed(name: tenure.name, token: tenure.token))
+        }
+    }
+
     mutating func recordCleanupTimeout(_ now: MonotonicTime) {
         cleanupTimer.recordTimeout(now: now)
         stopDeadline = stopDeadline.map { min($0, now) }

@@ -38,6 +38,13 @@ struct ClientEngine: ~Copyable {
         let start: MonotonicTime
     }
 
+    /// A call that records the success of a job.
+    struct SuccessWait {
+        let call: Call
+        let tenure: SharedTenure
+        var write: FinalWrite
+    }
+
     let thread: ClientThread
     let wakeUp: WakeUp
     var loop: ClientLoop
@@ -59,6 +66,7 @@ struct ClientEngine: ~Copyable {
     var cleanupTimer = CleanupTimer()
     /// The oldest first. Some of their calls may have ended.
     var cleanupWaits: [CleanupWait] = []
+    var successWaits: [SuccessWait] = []
     /// When the drain, and the newest cleanup of any kind, have begun.
     private var drainStart = MonotonicTime.zero
     var lastCleanupStart = MonotonicTime.zero
@@ -123,6 +131,7 @@ struct ClientEngine: ~Copyable {
                 handleOverruns()
                 applyLossPolicies()
                 endCleanupWaits()
+                reportLongSuccessWaits()
                 notifyReleaseFailures()
                 completeDrain()
                 if isDone() { break }
@@ -142,6 +151,7 @@ struct ClientEngine: ~Copyable {
     private mutating func runTurn() throws(SystemError) {
         var limit = min(stopLimit, stopDeadline ?? .never, tenures.nextWorkDeadline)
         for body in cancelledBodies { limit = min(limit, body.deadline) }
+        for wait in successWaits { limit = min(limit, wait.write.deadline) }
         for pause in pauses { limit = min(limit, pause.end) }
         limit = min(limit, waitingCalls.nextDeadline, nextStalenessChange, drainDeadline, cleanupDeadline)
         // Commands that are queued from here on wake the thread.
@@ -286,6 +296,7 @@ struct ClientEngine: ~Copyable {
         guard stopDeadline == nil else { return }
         endAbandonedWaits()
         beginDrain(now)
+        for wait in successWaits { limitWait(of: wait.call, releasing: wait.tenure, now) }
         for (tenure, action) in tenures.stop(&loop.cores[0], now: now) {
             switch action {
             case .cancelWork, .awaitWork: stopWork(under: tenure, now)

@@ -117,11 +117,10 @@ final class ClientThread: Sendable {
     func releaseAfterBody(_ tenure: SharedTenure, timeout: Duration?) async throws(LeaseholdError) -> TenureEndReason {
         markReleased(tenure)
         let call = TypedCall(ReleaseRequest(tenure: tenure), timeout: timeout)
-        // A release that records a success is no cleanup: without it, the job would run again.
-        let recordsSuccess = tenure.withValidity { validity, _ in validity.recordsSuccess }
-        let limit = recordsSuccess ? nil : CommandQueue.Command.limitWait(call, releasing: tenure)
-        if let limit, isDraining, !Task.isCancelled { enqueue(limit) }
-        return try await perform(call, onCancel: { if let limit { enqueue(limit) } })
+        let limit = CommandQueue.Command.limitWait(call, releasing: tenure)
+        // A job may finish while its client drains. Without the record of its success, it would run again.
+        if isDraining, !tenure.recordsSuccess, !Task.isCancelled { enqueue(limit) }
+        return try await perform(call, onCancel: { enqueue(limit) })
     }
 
     /// Ends a tenure that this client releases, unless its deadline has passed. The request follows.

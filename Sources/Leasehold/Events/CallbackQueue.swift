@@ -32,6 +32,12 @@ final class CallbackQueue: Sendable {
         if hasEventHandlers { notify(event) } else { standardError.enqueue(event) }
     }
 
+    /// Like ``warn(_:)``, for a program that may exit at once. Standard error has the line when this returns, unless the
+    /// write would block.
+    func warnAtOnce(_ event: LeaseClient.Event) {
+        if hasEventHandlers { notify(event) } else { StandardStream.error.writeNonblocking("leasehold: \(event)\n") }
+    }
+
     /// Reports the end of a tenure. A loss is a warning, because leaders and partitions return it to no caller.
     func reportEnd(_ end: LeaseLostError) {
         let event = LeaseClient.Event.lost(end)

@@ -16,6 +16,8 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .bodyFailed: "body_failed"
         case .bodyStillRunning: "body_still_running"
         case .releaseFailed: "release_failed"
+        case .successDelayed: "success_delayed"
+        case .successNotRecorded: "success_not_recorded"
         case .requestCompleted: "request_completed"
         case .connected: "connected"
         case .disconnected: "disconnected"
@@ -40,7 +42,7 @@ extension LeaseClient.Event: CustomStringConvertible {
             }
         case .ending: .notice
         case .acquireFailed, .atRisk, .dropped, .waitingForOwnLease, .releaseFailed, .clusterChanged, .eventsDropped,
-            .identityExpires, .fileUnusable, .bodyFailed:
+            .identityExpires, .fileUnusable, .bodyFailed, .successDelayed, .successNotRecorded:
             .warning
         case .bodyStillRunning: .error
         }
@@ -73,6 +75,10 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .bodyStillRunning(let loss): "the work under a lost lease still runs: \(loss)"
         case .releaseFailed(let name, _, let error):
             "could not release lease '\(name)', so that others may have to wait until it expires: \(error)"
+        case .successDelayed(let name, _):
+            "job '\(name)' has succeeded, but the cluster has not recorded that yet; still trying"
+        case .successNotRecorded(let name, _, let error):
+            "job '\(name)' has succeeded, but this could not be recorded, so another machine may run it again: \(error)"
         case .requestCompleted(let request, let time, nil): "\(request.rawValue) completed in \(time)"
         case .requestCompleted(let request, let time, let error?): "\(request.rawValue) failed after \(time): \(error)"
         case .connected(let address): "connected to \(address)"
@@ -87,7 +93,9 @@ extension LeaseClient.Event: CustomStringConvertible {
     /// The details of the event, for structured logs. Durations are in milliseconds.
     public var metadata: [String: String] {
         switch self {
-        case .acquired(let name, let token), .waitingForOwnLease(let name, let token): Self.lease(name, token)
+        case .acquired(let name, let token), .waitingForOwnLease(let name, let token),
+            .successDelayed(let name, let token):
+            Self.lease(name, token)
         case .registered(let name, let claim, let token, let remaining):
             Self.lease(name, token, ["claim": "\(claim)", "remaining_ms": remaining.wholeMilliseconds])
         case .acquireFailed(let name, let error, let delay):
@@ -102,7 +110,8 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .bodyFailed(let name, let token, let error, let delay):
             Self.lease(
                 name, token, ["error": error, "retry_after_ms": delay?.wholeMilliseconds].compactMapValues { $0 })
-        case .releaseFailed(let name, let token, let error): Self.lease(name, token, ["code": error.code])
+        case .releaseFailed(let name, let token, let error), .successNotRecorded(let name, let token, let error):
+            Self.lease(name, token, ["code": error.code])
         case .requestCompleted(let request, let time, let error):
             [
                 "request": request.rawValue, "code": error?.code ?? "ok",
@@ -126,7 +135,8 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .requestCompleted(let request, _, let error):
             dimensions += [("request", request.rawValue), ("code", error?.code ?? "ok")]
         case .lost(let loss): dimensions.append(("reason", loss.reason.code))
-        case .acquireFailed(_, let error, _), .releaseFailed(_, _, let error): dimensions.append(("code", error.code))
+        case .acquireFailed(_, let error, _), .releaseFailed(_, _, let error), .successNotRecorded(_, _, let error):
+            dimensions.append(("code", error.code))
         default: break
         }
         return dimensions

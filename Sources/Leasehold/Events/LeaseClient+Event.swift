@@ -45,7 +45,7 @@ extension LeaseClient {
         /// An acquire waits for a lease that this client holds through `acquire`. It hangs unless another task releases
         /// the lease. Reported once for each tenure.
         case waitingForOwnLease(name: String, token: Lease.Token)
-        /// A tenure has ended, also by a normal release. Only events of its body and `releaseFailed` may follow for it.
+        /// A tenure has ended, also by a normal release. Only events of its body and of its release may follow for it.
         case lost(LeaseLostError)
         /// A body has failed, and no caller gets the error. The client acquires the lease again after the delay. Without
         /// a delay, the body was being stopped.
@@ -54,6 +54,10 @@ extension LeaseClient {
         case bodyStillRunning(LeaseLostError)
         /// A release failed that no caller waits for. Others may have to wait until the lease expires.
         case releaseFailed(name: String, token: Lease.Token, LeaseholdError)
+        /// A job has succeeded, but the cluster has not recorded that after five seconds. The client keeps trying.
+        case successDelayed(name: String, token: Lease.Token)
+        /// A job has succeeded, but the cluster has not confirmed that. Another client may run the job again.
+        case successNotRecorded(name: String, token: Lease.Token, LeaseholdError)
         /// A call has completed. The time is that from the call to its result, with the time in a queue. Without an
         /// error, the call has succeeded.
         case requestCompleted(Request, Duration, LeaseholdError?)

@@ -10,8 +10,10 @@ extension LeaseClient {
     /// body, and the others wait. After a success, all calls for that occurrence are skipped. If the body throws, is
     /// stopped, or loses its lease, the call throws, and the next client runs the body.
     ///
-    /// The success is recorded with the release of the lease. If the release fails, or the client dies first, another
-    /// client runs the body again. A second run must therefore be harmless.
+    /// The success is recorded with the release of the lease. In an outage, the call keeps trying while the lease is valid,
+    /// for five minutes at most. If the task is cancelled or the client closes meanwhile, it waits one more second. If the
+    /// release fails, the call reports ``Event/successNotRecorded(name:token:_:)``, and returns the result. Then, or if
+    /// the client dies first, another client runs the body again. A second run must therefore be harmless.
     ///
     /// ```swift
     /// let result = try await client.runJob("jobs/report", oncePer: .day, at: "03:00", zone: "UTC") { lease in
@@ -35,7 +37,7 @@ extension LeaseClient {
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens at a loss, besides the cancellation of the body.
-    ///   - timeout: Limits the acquire, without the time in the queue, and the release.
+    ///   - timeout: Limits the acquire, without the time in the queue, and the release after a failure.
     ///   - body: The work. It can read ``Lease/occurrence``.
     /// - Returns: The result of the body, or the run that has completed the occurrence.
     /// - Throws: The same errors as `withLease`.

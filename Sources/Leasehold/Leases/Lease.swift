@@ -264,7 +264,11 @@ extension CoreRequest<Void> {
 struct ReleaseRequest: CallRequest {
     let tenure: SharedTenure
 
-    var traits: CallTraits { CallTraits(event: .release, queue: .releases, continuesWhenAbandoned: true) }
+    var traits: CallTraits {
+        CallTraits(
+            event: .release, queue: .releases, continuesWhenAbandoned: true,
+            succeededJob: tenure.recordsSuccess ? tenure : nil)
+    }
 
     func prepare(in engine: inout ClientEngine, now: MonotonicTime) -> TenureEndReason? {
         engine.endIfLost(tenure, now)

@@ -245,6 +245,9 @@ final class SharedTenure: Sendable {
     /// Whether this client has released the lease.
     var isReleased: Bool { state.withLock { state in state.validity.isReleased } }
 
+    /// Whether the release records the success of a job.
+    var recordsSuccess: Bool { state.withLock { state in state.validity.recordsSuccess } }
+
     /// Whether a body is running under the lease.
     var isWorking: Bool { state.withLock { state in state.validity.isWorking } }
 

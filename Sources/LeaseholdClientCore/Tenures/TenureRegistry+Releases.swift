@@ -46,6 +46,7 @@ extension TenureRegistry {
     }
 
     /// Releases a tenure for a caller that waits for the answer. Call ``TenureValidity/finish(_:isReleased:)`` before.
+    /// - Parameter timeout: A release that records a success may take longer: see ``FinalWrite``.
     package mutating func release(
         _ tenure: Tenure, timeout: Nanoseconds?, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
@@ -116,7 +117,11 @@ extension TenureRegistry {
     private static func submitRelease(
         of tenure: Tenure, timeout: Nanoseconds?, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let hasSucceeded = tenure.withValidity { validity, _ in validity.recordsSuccess }
+        let (hasSucceeded, heldUntil) = tenure.withValidity { validity, _ in
+            (validity.recordsSuccess, validity.heldUntil)
+        }
+        var timeout = timeout ?? core.configuration.requestTimeout
+        if hasSucceeded { timeout = FinalWrite.timeout(atLeast: timeout, heldUntil: heldUntil, now: now) }
         if let request = try core.release(tenure.lease, hasSucceeded: hasSucceeded, timeout: timeout, now: now) {
             return request
         }

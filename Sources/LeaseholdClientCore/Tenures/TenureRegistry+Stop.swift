@@ -32,18 +32,12 @@ extension TenureRegistry {
     }
 
     /// When the last lease ends that a stopping client has not begun to release. Its work may run until then.
-    /// A release that records a success counts as work.
     /// - Complexity: O(leases)
     package var lastWorkDeadline: MonotonicTime {
         let queued = Set(queuedReleases.map { $0.lease.slot })
         var last = MonotonicTime.zero
         for case .some(let tenure) in tenures where !tenure.isLeftToExpire && !queued.contains(tenure.lease.slot) {
             last = Swift.max(last, tenure.withValidity { validity, _ in validity.heldUntil })
-        }
-        for case .some(let release) in releases {
-            let end = release.tenure.withValidity { validity, _ in validity.recordsSuccess ? validity.heldUntil : .zero
-            }
-            last = Swift.max(last, end)
         }
         return last
     }

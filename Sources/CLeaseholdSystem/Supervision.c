@@ -65,6 +65,15 @@ int32_t leasehold_stop_group(void) {
     return result;
 }
 
+void leasehold_die_of(int32_t number) {
+    sigset_t fatal;
+    sigemptyset(&fatal);
+    sigaddset(&fatal, number);
+    signal(number, SIG_DFL);
+    pthread_sigmask(SIG_UNBLOCK, &fatal, NULL);
+    raise(number);
+}
+
 void leasehold_reserve_standard_streams(void) {
     for (int number = 0; number < 3; number++) {
         if (fcntl(number, F_GETFD) >= 0 || errno != EBADF) continue;

@@ -12,8 +12,10 @@ package struct CommandError: Error, Sendable {
     package var explanation = ""
     /// Further keys of the JSON form.
     package let details: [JSON.Member]
-    /// The code's exit status, or 128 plus the number of the signal that ended the command.
+    /// The code's exit status, unless the command has chosen another one.
     package var exitStatus: Int32
+    /// The number of the signal that has ended the command. The process then ends by that signal, without an exit status.
+    package let signal: Int32?
 
     package init(
         _ code: ErrorCode, _ message: String, details: [JSON.Member] = [],
@@ -23,7 +25,8 @@ package struct CommandError: Error, Sendable {
         errorClass = code.errorClass
         self.message = message
         self.details = details
-        exitStatus = signal.map { 128 + $0 } ?? code.exitStatus
+        self.signal = signal
+        exitStatus = code.exitStatus
     }
 
     package var json: JSON {

@@ -300,6 +300,9 @@ int32_t leasehold_set_environment(const char *name, const char *value);
 int32_t leasehold_is_ignored(int32_t signal);
 // Stops this process and its group, like Ctrl-Z. Returns after they have been resumed.
 int32_t leasehold_stop_group(void);
+// Ends this process by the default action of a signal, even if it is blocked or handled. Returns only in the first process
+// of a PID namespace, which the kernel protects from its own signals.
+void leasehold_die_of(int32_t signal);
 // Opens closed standard streams, so that no later descriptor gets their numbers.
 void leasehold_reserve_standard_streams(void);
 

@@ -40,6 +40,8 @@ package struct RunnerState: Sendable {
     private var missedDeadline: MonotonicTime?
     private var status: ExitStatus?
     private var hasKilledGroups = false
+    private var hasEndedInForeground = false
+    private var forwardedSignals: Set<Int32> = []
     private let ttl: Nanoseconds
     private let grace: Nanoseconds
 
@@ -117,12 +119,24 @@ package struct RunnerState: Sendable {
         return .stop(CommandDeadlines(terminateAt: time, killAt: time + grace))
     }
 
+    /// The runner has received a signal for the command. Returns the message for the guardian.
+    package mutating func forward(signal number: Int32) -> RunnerMessage {
+        forwardedSignals.insert(number)
+        return .signal(number: number)
+    }
+
+    /// Whether the command has died of a signal that came from its terminal, as far as the runner can tell.
+    package func wasKilledAtTerminal(bySignal number: Int32) -> Bool {
+        outcome == .ended(.killed(signal: number)) && hasEndedInForeground && !forwardedSignals.contains(number)
+    }
+
     /// The guardian has sent a message. The caller handles `stopped` and `interrupted`.
     package mutating func handleMessage(_ message: GuardianMessage) {
         switch message {
         case .started(let id): commandID = id
         case .executionFailed(let code): finish(.executionFailed(errno: code))
         case .stopped, .interrupted: break
+        case .endedInForeground: hasEndedInForeground = true
         case .ended(let status, .finished): finish(.ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
         // The guardian reports a started command before its end.

@@ -18,7 +18,7 @@ package struct Dispatcher: Sendable {
 
     /// Runs a command line.
     /// - Parameter raw: The original bytes of the arguments, which may not be valid UTF-8.
-    /// - Returns: The exit status.
+    /// - Returns: The exit status. A command that a signal has ended does not return.
     package func run(_ line: [String], raw: [[UInt8]] = []) -> Int32 {
         // Errors in the command line itself are already reported in this format.
         let output = Output(format: Self.formatOfErrors(line))
@@ -41,6 +41,7 @@ package struct Dispatcher: Sendable {
             }
         } catch {
             output.write(error)
+            if let signal = error.signal { CurrentProcess.end(bySignal: signal) }
             return error.exitStatus
         }
     }
@@ -75,7 +76,8 @@ package struct Dispatcher: Sendable {
     /// Runs a command. If no node answers at the default addresses, the error says how to name others.
     private static func perform(_ command: Subcommand, _ arguments: Arguments) throws(CommandError) -> Int32 {
         do throws(CommandError) { return try command.action(arguments) } catch {
-            guard error.code == .unreachable, command.flags.contains(where: { $0.name == "endpoints" }),
+            guard error.code == .unreachable, error.signal == nil,
+                command.flags.contains(where: { $0.name == "endpoints" }),
                 arguments.hasDefaultEndpoints, !error.message.hasSuffix(ClientVariable.endpoints.rawValue)
             else { throw error }
             let advice = "if you do not use leasehold dev, name your nodes with --endpoints or LEASEHOLD_ENDPOINTS"

@@ -16,6 +16,8 @@ struct JobControl {
 
     var hasTerminal: Bool { terminal != nil }
 
+    func isInForeground(_ command: ProcessGroup) -> Bool { terminal?.foregroundGroup == command }
+
     /// The terminal whose foreground the command starts in. In a pipeline other processes may read from the terminal,
     /// so the command gets the foreground only when it asks for it.
     mutating func terminalForStart() -> Int32? {

@@ -56,12 +56,8 @@ extension PartitionRunner {
 
     /// Releases a lease under which nothing runs.
     mutating func release(_ role: GroupLeaseName.Role, _ grant: Runner.Grant, saving write: RecordWrite? = nil) {
-        if let write {
-            return submit(.save(role, grant)) { (core, now) throws(SubmissionError) in
-                try core.writeRecord(write, now: now)
-            }
-        }
         session.resetDeadline()
+        if let write { return save(write, role, grant) }
         let isHeld = session.loop.cores[session.coreIndex].lease(grant.handle) != nil
         let timeout = min(
             isHeld ? grant.lease.ttl : Runner.shortReleaseTimeout, session.remaining)
@@ -70,12 +66,44 @@ extension PartitionRunner {
         }
     }
 
+    /// Saves the record of a partition, and releases it. See ``FinalWrite``. A worker that is already stopping keeps the
+    /// usual timeout, because its supervisor will soon kill it.
+    private mutating func save(_ write: RecordWrite, _ role: GroupLeaseName.Role, _ grant: Runner.Grant) {
+        var timeout = session.remaining
+        if !worker.isStopping, let lease = session.loop.cores[session.coreIndex].lease(grant.handle) {
+            timeout = FinalWrite.timeout(atLeast: timeout, heldUntil: lease.heldUntil, now: SystemClocks.monotonic)
+        }
+        let request = submit(.save(role, grant)) { (core, now) throws(SubmissionError) in
+            try core.writeRecord(write, timeout: timeout, now: now)
+        }
+        if let request { finalWrites[request] = FinalWrite(now: SystemClocks.monotonic) }
+    }
+
+    /// Reports saves that take long, and gives up those that a signal has ended.
+    mutating func superviseFinalWrites() {
+        for request in finalWrites.keys {
+            guard case .save(_, let grant) = requests[request] else { continue }
+            switch finalWrites[request]?.nextAction(now: SystemClocks.monotonic) {
+            case .warn: Runner.warnOfDelayedWrite(for: grant.lease.name)
+            case .giveUp: session.loop.cores[session.coreIndex].abandon(request, now: SystemClocks.monotonic)
+            case nil: break
+            }
+        }
+    }
+
+    /// Returns nil if the request has failed at once.
+    @discardableResult
     private mutating func submit(
         _ purpose: Purpose, _ request: (inout ClientCore, MonotonicTime) throws(SubmissionError) -> RequestHandle
-    ) {
+    ) -> RequestHandle? {
         do throws(SubmissionError) {
-            requests[try request(&session.loop.cores[session.coreIndex], SystemClocks.monotonic)] = purpose
-        } catch { handleFailure(of: purpose, CommandError(error)) }
+            let handle = try request(&session.loop.cores[session.coreIndex], SystemClocks.monotonic)
+            requests[handle] = purpose
+            return handle
+        } catch {
+            handleFailure(of: purpose, CommandError(error))
+            return nil
+        }
     }
 
     /// Stops waiting for a request. Its result still arrives.
@@ -91,6 +119,7 @@ extension PartitionRunner {
         let now = SystemClocks.monotonic
         switch effect {
         case .completed(let request, let result):
+            finalWrites[request] = nil
             let wasAbandoned = abandonedRequests.remove(request) != nil
             guard let purpose = requests.removeValue(forKey: request) else { return }
             do throws(CommandError) { try handleResult(result, of: purpose) } catch {

@@ -20,6 +20,8 @@ struct PartitionRunner: ~Copyable {
     var commands: PartitionCommands
     /// The requests in flight: at most one for each partition, the registration, its value and the assignment.
     var requests: [RequestHandle: Purpose] = [:]
+    /// The waits for those requests that save a record.
+    var finalWrites: [RequestHandle: FinalWrite] = [:]
     /// Requests whose failure is expected.
     var abandonedRequests: Set<RequestHandle> = []
     var registration: Runner.Grant?
@@ -27,7 +29,7 @@ struct PartitionRunner: ~Copyable {
     var lastRegistration: HeldLease?
     /// Whether the worker has had an event since its last actions.
     var hasNewEvents = false
-    /// When a worker that has only releases left stops waiting for the cluster. Each answer resets it.
+    /// When a stopping worker without commands stops waiting for its releases. Each answer resets it.
     var exitDeadline = MonotonicTime.never
     /// The first error that has stopped the worker.
     private var failure: CommandError?
@@ -89,7 +91,8 @@ struct PartitionRunner: ~Copyable {
         if let failure { throw failure }
     }
 
-    private var isSaving: Bool { requests.values.contains { if case .save = $0 { true } else { false } } }
+    /// When the worker exits although releases are left. It always waits for the results of its saves.
+    private var exitTime: MonotonicTime { finalWrites.isEmpty ? exitDeadline : .never }
 
     /// Returns false when the worker is done.
     private mutating func runTurn() throws(SystemError) -> Bool {
@@ -102,8 +105,9 @@ struct PartitionRunner: ~Copyable {
         }
         hasNewEvents = false
         for action in worker.nextActions(now: SystemClocks.monotonic) { perform(action) }
-        if worker.isDone || SystemClocks.monotonic >= exitDeadline { return false }
-        if worker.isStopping, commands.isEmpty, !isSaving {
+        superviseFinalWrites()
+        if worker.isDone || SystemClocks.monotonic >= exitTime { return false }
+        if worker.isStopping, commands.isEmpty {
             exitDeadline = min(exitDeadline, SystemClocks.monotonic + Runner.shortReleaseTimeout)
         }
         // Other workers take over the partitions of one that cannot start processes.
@@ -112,7 +116,9 @@ struct PartitionRunner: ~Copyable {
         } catch { fail(CommandError(.ioError, "a command cannot be started: \(error)")) }
         session.loop.scheduleTurn(of: session.coreIndex)
         let dueAt = session.loop.cores[session.coreIndex].deadline
-        try session.loop.runTurn(until: hasNewEvents ? .zero : min(worker.deadline, commands.deadline, exitDeadline))
+        let writeDeadline = finalWrites.values.map(\.deadline).min() ?? .never
+        try session.loop.runTurn(
+            until: hasNewEvents ? .zero : min(worker.deadline, commands.deadline, writeDeadline, exitTime))
         let lastFailure = session.loop.cores[session.coreIndex].lastFailure
         commands.recordTurn(dueAt: dueAt, failure: lastFailure, now: SystemClocks.monotonic)
         for event in session.loop.coreEvents { handle(event.effect) }
@@ -121,7 +127,9 @@ struct PartitionRunner: ~Copyable {
             case .child: commands.receiveMessages()
             case .user1, .user2: commands.forward(signal)
             case .hangUp where !hadTerminal: commands.forward(signal)
-            default: worker.stop()
+            default:
+                worker.stop()
+                for request in finalWrites.keys { finalWrites[request]?.stop(now: SystemClocks.monotonic) }
             }
         }
         return true

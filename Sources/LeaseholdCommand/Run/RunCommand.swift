@@ -33,9 +33,11 @@ extension Subcommand {
         details: """
             The command gets LEASE_NAME, LEASE_TOKEN, LEASE_CLAIM, LEASE_HOLDER, LEASE_TTL_MS and LEASEHOLD_ENDPOINTS in its
             environment. TERM, HUP, USR1 and USR2 are forwarded to the command alone, so a wrapper script must exec its
-            program. INT and QUIT go to its process group. leasehold run exits with the status of the command, or with 128
-            plus the signal's number. When the command exits, the processes that it has left running get the grace period
-            to finish. Any that remain are stopped, with a warning. The lease is released after all of them have ended.
+            program. INT and QUIT go to its process group. leasehold run exits with the status of the command. If INT,
+            TERM or HUP has ended the command or the wait, leasehold run dies of that signal after its cleanup, so Ctrl-C
+            stops a surrounding script. After another signal, it exits with 128 plus the signal's number. When the
+            command exits, the processes that it has left running get the grace period to finish. Any that remain are
+            stopped, with a warning. The lease is released after all of them have ended.
             While it waits for the lease, leasehold run ignores USR1 and USR2, and also HUP unless it has a terminal.
 
             If renewals fail, they are retried. If no retry has succeeded when only the grace period of the lease is
@@ -67,8 +69,9 @@ extension Subcommand {
             occurrence has a name, such as 2026-12-29, which the command gets as LEASE_OCCURRENCE. Repeat cron's time
             with --at, and its time zone with --zone. Otherwise occurrences begin at midnight in UTC, so a retry after
             midnight can count as the next day's run, which is then skipped. The default of --wait is one PERIOD, or one
-            day with --once-for. With -o json, a skipped run prints the run that has succeeded. If a success cannot be
-            recorded, the command runs again, so it must tolerate a second run:
+            day with --once-for. With -o json, a skipped run prints the run that has succeeded. In an outage, leasehold run
+            tries to record a success while the lease is valid, for 5m at most. If that fails, the command runs again,
+            so it must tolerate a second run:
 
               0 3 * * *  /usr/bin/leasehold run cron/report --once-per day --at 03:00 --zone UTC -- report
 
@@ -83,13 +86,14 @@ extension Subcommand {
 
             Exit 75 if the lease was not granted or the budget is exhausted, 79 if the lease was lost while the command
             ran, 124 after --max-hold, 126 if the command cannot be executed, and 127 if it was not found. An interrupted
-            job exits with 128 plus the signal's number even if its command exits with 0.
+            job ends by its signal even if its command exits with 0.
 
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
-            that runs as another user, or that a service started for the command. The fencing token protects against
-            these: the resource must refuse a token lower than the highest it has seen. Where /proc hides processes,
-            leasehold run exits with 78 before it acquires anything. On macOS, it supervises only the command's
-            process group, so a process that leaves the group can outlive the lease.
+            that runs as another user, or that a service started for the command. So write sudo leasehold run, and never
+            use sudo in the command. The fencing token protects against such processes: the resource must refuse a token
+            lower than the highest it has seen. Where /proc hides processes, leasehold run exits with 78 before it
+            acquires anything. On macOS, it supervises only the command's process group, so a process that leaves the
+            group can outlive the lease.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold run jobs/report --wait 30s -- sh -c 'echo under token $LEASE_TOKEN'",
@@ -116,7 +120,10 @@ extension Subcommand {
                             + "\(printable(completion.occurrence)) at \(calendarTime(completion.endedAt)) UTC\n")
                 }
             }
-            return status
+            switch status {
+            case .exited(let code): return code
+            case .killed(let signal): CurrentProcess.end(bySignal: signal)
+            }
         } catch {
             var failure = error
             if let heldStatus, [.held, .budgetExceeded].contains(failure.code) {

@@ -17,12 +17,17 @@ extension Runner {
     /// - Parameter recordsSuccess: Also record that the command succeeded, for other clients that wait to run the same
     ///   work.
     mutating func releaseAll(recordsSuccess: Bool = false) {
+        guard !grants.isEmpty else { return }
         defer { grants = [] }
         session.resetDeadline()
         let isManaged = grants.map { session.loop.cores[session.coreIndex].lease($0.handle) != nil }
         let limit = terminationSignal != nil ? Self.shortReleaseTimeout : session.remaining
         let timeout = min(limit, isManaged.contains(true) ? plan.acquire.ttl : .seconds(1))
-        let answers = session.release(grants.map(\.lease.reference), hasSucceeded: recordsSuccess, timeout: timeout)
+        let claims = grants.map(\.lease.reference)
+        let answers =
+            recordsSuccess
+            ? performFinalWrite(claims.map { .complete($0) }, atLeast: timeout)
+            : session.release(claims, timeout: timeout)
         for (index, answer) in answers.enumerated() {
             let lease = grants[index].lease
             if recordsSuccess, answer != .done(.outcome(.released(claim: lease.claim, .released))) {
@@ -37,7 +42,8 @@ extension Runner {
 
     /// Saves the record and releases the lease in one log entry, so that the next holder finds both or neither. If there
     /// is nothing to save, the lease stays in ``grants``.
-    /// - Throws: If the record may not have been saved. The lease is then released without a success.
+    /// - Throws: If the record may not have been saved, unless a signal has ended the wait. The lease is then released
+    ///   without a success.
     mutating func saveRecordAndRelease(recordsSuccess: Bool) throws(CommandError) {
         let (lease, record) = (grants[0].lease, grants[0].record)
         let action: RecordWrite.ClaimAction = recordsSuccess ? .complete(lease.claim) : .release(lease.claim)
@@ -46,22 +52,75 @@ extension Runner {
             // Another holder may have written since the grant.
             if plan.acquire.capacity != 1 { write.version = record?.version ?? 0 }
             session.resetDeadline()
-            _ = try session.write(write)
-            grants = []
+            switch performFinalWrite([.writeRecord(write)], atLeast: session.remaining)[0] {
+            case .done(.outcome(.recordWritten)): grants = []
+            case .done(let answer): throw ClientSession.unexpectedAnswerError(answer)
+            case .notDone(let reason): throw CommandError(reason)
+            case .unknown: throw CommandError.unknownOutcome(shownBy: "leasehold record get")
+            }
         } catch {
-            releaseAll()
             Self.warn("the command has succeeded, but saving the record of \(printable(lease.name)) failed")
+            // The process must end now, so the lease is left to expire.
+            if signalDuringFinalWrite != nil { return grants = [] }
+            releaseAll()
             throw error
         }
     }
 
-    /// The exit status of `leasehold run`.
+    /// Records the finished work of the command, with one operation for each lease. Returns their results.
+    ///
+    /// See ``FinalWrite``. A process that was already asked to stop keeps the usual timeout, because its supervisor will
+    /// soon kill it.
+    private mutating func performFinalWrite(_ operations: [Command.Operation], atLeast usual: Nanoseconds)
+        -> [RequestResult]
+    {
+        let now = SystemClocks.monotonic
+        let coreIndex = session.coreIndex
+        let heldUntil = grants.compactMap { session.loop.cores[coreIndex].lease($0.handle)?.heldUntil }.max() ?? now
+        let timeout =
+            terminationSignal == nil ? FinalWrite.timeout(atLeast: usual, heldUntil: heldUntil, now: now) : usual
+        let requests = operations.map { try? session.loop.cores[coreIndex].submit($0, timeout: timeout, now: now) }
+        session.loop.scheduleTurn(of: coreIndex)
+        var results: [RequestResult?] = requests.map { $0 == nil ? .unknown : nil }
+        var write = FinalWrite(now: now)
+        try? session.loop.watch(signals)
+        defer { session.loop.stopWatching(signals) }
+        while results.contains(nil), signalDuringFinalWrite == nil,
+            (try? session.loop.runTurn(until: write.deadline)) != nil
+        {
+            for index in requests.indices where results[index] == nil {
+                results[index] = requests[index].flatMap { session.result(of: $0) }
+            }
+            guard results.contains(nil) else { break }
+            superviseWait(for: &write)
+        }
+        return results.map { $0 ?? .unknown }
+    }
+
+    private mutating func superviseWait(for write: inout FinalWrite) {
+        while let signal = try? signals.next() {
+            if signal == .terminalStop { ProcessGroup.stopCurrent() }
+            guard isRequestToEnd(signal) else { continue }
+            terminationSignal = signal
+            write.stop(now: SystemClocks.monotonic)
+        }
+        switch write.nextAction(now: SystemClocks.monotonic) {
+        case .warn: Self.warnOfDelayedWrite(for: grants[0].lease.name)
+        case .giveUp: signalDuringFinalWrite = terminationSignal
+        case nil: break
+        }
+    }
+
+    static func warnOfDelayedWrite(for name: String) {
+        warn("the command of \(printable(name)) has succeeded, but the cluster has not recorded that yet; still trying")
+    }
+
+    /// How `leasehold run` ends.
     borrowing func exitStatus(for outcome: RunnerState.Outcome, of run: RunnerState, lease: HeldLease)
-        throws(CommandError) -> Int32
+        throws(CommandError) -> ExitStatus
     {
         switch outcome {
-        case .ended(.exited(let code)): return code
-        case .ended(.killed(let signal)): return 128 + signal
+        case .ended(let status): return status
         case .stopped:
             throw CommandError(
                 .maxHoldExceeded,

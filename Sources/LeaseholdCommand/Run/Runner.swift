@@ -31,7 +31,9 @@ struct Runner: ~Copyable {
     private var resumeBackoff = ResumeBackoff()
     /// The signal that has asked this run to end. Exit 0 of the command then does not mean that its work is done,
     /// and supervisors kill this process after some seconds (`docker stop` after ten).
-    private(set) var terminationSignal: Signal?
+    var terminationSignal: Signal?
+    /// The signal that has ended the wait for a ``FinalWrite``.
+    var signalDuringFinalWrite: Signal?
     /// Set if the command was not run because another client had completed the work.
     private(set) var completion: Completion?
 
@@ -76,8 +78,14 @@ struct Runner: ~Copyable {
         self.signals = signals
     }
 
-    /// Runs the command and returns the exit status.
-    mutating func run() throws(CommandError) -> Int32 {
+    /// Whether a signal asks the run to end. Without a terminal, HUP asks a service to reload.
+    borrowing func isRequestToEnd(_ signal: Signal) -> Bool {
+        if signal == .hangUp { return plan.acquire.job != nil || hadTerminal }
+        return signal == .terminate || signal == .interrupt || signal == .quit
+    }
+
+    /// Runs the command, cleans up, and returns how this process must end.
+    mutating func run() throws(CommandError) -> ExitStatus {
         guard let order = AcquisitionPlan(plan.names, wait: plan.wait, now: SystemClocks.monotonic) else {
             throw CommandError(
                 .usage, "run takes at most \(AcquisitionPlan.maxNames) names; use fewer leases that each protect more")
@@ -85,10 +93,10 @@ struct Runner: ~Copyable {
         switch try acquire(order) {
         case .interrupted(let signal):
             Self.warn("the command was not started, because signal \(signal.number) has ended the wait for the lease")
-            return 128 + signal.number
+            return .killed(signal: signal.number)
         case .alreadyDone(let completion):
             self.completion = completion
-            return 0
+            return .exited(0)
         case .held:
             defer { recordFile?.remove() }
             var run = RunnerState(heldUntil: grants.map(\.lease.heldUntil), ttl: plan.acquire.ttl, grace: plan.grace)
@@ -103,7 +111,7 @@ struct Runner: ~Copyable {
             session.loop.stopWatching(signals)
             // A supervisor signals all processes of a service, and the command may have ended before the next turn.
             while let signal = try? signals.next() {
-                if [.interrupt, .terminate, .hangUp, .quit].contains(signal) { terminationSignal = signal }
+                if isRequestToEnd(signal) { terminationSignal = signal }
             }
             let lease = grants[run.firstLeaseToEnd].lease
             // After a signal or a stop, the command may have left a checkpoint without finishing its work.
@@ -111,7 +119,10 @@ struct Runner: ~Copyable {
             let isDone = jobExitedWithZero && terminationSignal == nil
             if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone) }
             releaseAll(recordsSuccess: isDone)
-            if jobExitedWithZero, let terminationSignal { return 128 + terminationSignal.number }
+            if let signalDuringFinalWrite { return .killed(signal: signalDuringFinalWrite.number) }
+            if jobExitedWithZero, !isDone, let terminationSignal { return .killed(signal: terminationSignal.number) }
+            // Ctrl-C has reached only the command's process group. The shell of a surrounding script is in this one.
+            if run.wasKilledAtTerminal(bySignal: Signal.interrupt.number) { ProcessGroup.current.send(.interrupt) }
             return try exitStatus(for: outcome, of: run, lease: lease)
         }
     }
@@ -172,7 +183,7 @@ struct Runner: ~Copyable {
                 else { continue }
                 channel.send(order.bytes)
             }
-            try forwardSignals(to: channel)
+            try forwardSignals(to: channel, &run)
         }
     }
 
@@ -206,15 +217,16 @@ struct Runner: ~Copyable {
         resumeBackoff.commandResumed(now: SystemClocks.monotonic)
     }
 
-    private mutating func forwardSignals(to channel: borrowing MessageChannel) throws(SystemError) {
+    private mutating func forwardSignals(to channel: borrowing MessageChannel, _ run: inout RunnerState)
+        throws(SystemError)
+    {
         while let signal = try signals.next() {
             switch signal {
             case .child, .terminalOutput: break
             case .continue: resume(over: channel)
-            case .interrupt, .terminate, .hangUp, .quit:
-                terminationSignal = signal
-                channel.send(RunnerMessage.signal(number: signal.number).bytes)
-            default: channel.send(RunnerMessage.signal(number: signal.number).bytes)
+            default:
+                if isRequestToEnd(signal) { terminationSignal = signal }
+                channel.send(run.forward(signal: signal.number).bytes)
             }
         }
     }

@@ -152,12 +152,10 @@ package struct ClientSession: ~Copyable {
     }
 
     /// Releases claims at the same time, and returns the result for each.
-    mutating func release(_ claims: [ClaimReference], hasSucceeded: Bool = false, timeout: Nanoseconds)
-        -> [RequestResult]
-    {
+    mutating func release(_ claims: [ClaimReference], timeout: Nanoseconds) -> [RequestResult] {
         let now = SystemClocks.monotonic
         var requests = claims.map {
-            try? loop.cores[coreIndex].release($0, hasSucceeded: hasSucceeded, timeout: timeout, now: now)
+            try? loop.cores[coreIndex].release($0, timeout: timeout, now: now)
         }
         var results = claims.map { _ in RequestResult.unknown }
         loop.scheduleTurn(of: coreIndex)

@@ -108,6 +108,17 @@ package enum CurrentProcess {
     /// Exits after running the exit handlers.
     package static func exit(_ code: Int32) -> Never { leasehold_exit(code) }
 
+    /// Ends the process as the result of a signal, after the caller has cleaned up.
+    ///
+    /// The process dies of INT, TERM or HUP itself. A shell stops its script after Ctrl-C only if its child has died of
+    /// INT, and systemd counts a death by these signals as a clean end. For any other signal, and as the first process of a
+    /// container, the process exits with 128 plus the number.
+    package static func end(bySignal number: Int32) -> Never {
+        let requestsToEnd: [Signal] = [.interrupt, .terminate, .hangUp]
+        if requestsToEnd.contains(where: { $0.number == number }) { leasehold_die_of(number) }
+        exit(128 + number)
+    }
+
     /// Exits immediately, without running exit handlers. Writes the message to standard error if that is possible
     /// without blocking.
     package static func exitImmediately(_ code: Int32, message: String) -> Never {

@@ -137,7 +137,7 @@ def test_stopped_job_is_no_success_although_it_exits_with_0(line, runs):
     # Not as soon as the lease is held: the shell has to set its trap first.
     wait_for(runs.read_text, 30, "start of the job that will be stopped")
     stopped.terminate()
-    assert mail(stopped)[0] == 143, "exit status of the stopped job"
+    assert mail(stopped)[0] == -signal.SIGTERM, "exit status of the stopped job"
     assert line.value(None, "get", "cron/stopped")["last_success"] is None, "last success of the stopped job"
 
 
@@ -150,7 +150,7 @@ def test_job_is_no_success_if_it_has_ended_before_run_sees_the_signal(line, runs
         os.kill(process, signal.SIGTERM)
     wait_for(lambda: not os.path.exists(f"/proc/{command}"), 30, "the end of the command")
     stopped.send_signal(signal.SIGCONT)
-    assert mail(stopped)[0] == 143
+    assert mail(stopped)[0] == -signal.SIGTERM
     assert line.value(None, "get", "cron/service")["last_success"] is None
 
 
@@ -186,7 +186,7 @@ os.killpg(0, signal.SIGTERM)
     wait_for(runs.read_text, 30, "start of the job")
     assert os.tcgetpgrp(near) != job.pid, "the command is not in the foreground"
     os.write(near, key)
-    assert job.wait(30) == (0 if succeeds else 130)
+    assert job.wait(30) == (0 if succeeds else -signal.SIGINT)
     os.close(near)
     os.close(far)
     assert line.value(None, "job", "list", f"terminal/{name}")[0]["done"] == (["monday"] if succeeds else [])

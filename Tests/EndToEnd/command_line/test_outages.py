@@ -125,5 +125,5 @@ def test_run_stops_long_before_docker_would_kill_it_although_no_node_answers(sta
     node.process.send_signal(signal.SIGSTOP)
     job.send_signal(signal.SIGTERM)
     timed(5.0, "stopping a command while no node answers", lambda: job.wait(timeout=20))
-    assert job.returncode == 128 + signal.SIGTERM, "exit status of a command that was ended by SIGTERM"
+    assert job.returncode == -signal.SIGTERM, "exit status of a command that was ended by SIGTERM"
     node.process.send_signal(signal.SIGCONT)

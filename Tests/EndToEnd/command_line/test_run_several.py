@@ -87,7 +87,7 @@ def test_signal_during_the_wait_releases_all_leases(line, names):
     runner = start(line, a, b, "--ttl", "10m", "--wait", "forever")
     wait_for_waiter(line, b)
     runner.terminate()
-    assert runner.wait(30) == 128 + signal.SIGTERM
+    assert runner.wait(30) == -signal.SIGTERM
     assert holders(line, a) == []
 
 

@@ -134,4 +134,4 @@ def test_closed_terminal_ends_a_standby(line, tmp_path):
     os.close(near)
     os.close(far)
     assert "was not started" in standby.communicate(timeout=30)[1]
-    assert standby.returncode == 128 + signal.SIGHUP
+    assert standby.returncode == -signal.SIGHUP

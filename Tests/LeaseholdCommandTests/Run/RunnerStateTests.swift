@@ -33,6 +33,20 @@ final class RunnerStateTests: XCTestCase {
         XCTAssertEqual(run.outcome, .ended(.exited(3)))
     }
 
+    func testOnlyASignalThatTheRunnerHasNotSentCanComeFromTheTerminal() {
+        func isFromTerminal(_ status: ExitStatus, inForeground: Bool = true, forwarding: Int32 = 15) -> Bool {
+            var run = run
+            _ = run.forward(signal: forwarding)
+            if inForeground { run.handleMessage(.endedInForeground) }
+            run.handleMessage(.ended(status, .finished))
+            return run.wasKilledAtTerminal(bySignal: 2)
+        }
+        XCTAssertTrue(isFromTerminal(.killed(signal: 2)))
+        XCTAssertFalse(isFromTerminal(.killed(signal: 2), inForeground: false))
+        XCTAssertFalse(isFromTerminal(.killed(signal: 2), forwarding: 2))
+        XCTAssertFalse(isFromTerminal(.exited(130)))
+    }
+
     func testGroupsAreKilledOnce() {
         forEachCase([false, true]) { hasGuardianExited in
             var run = run

@@ -113,6 +113,10 @@ def test_int_for_run_alone_does_not_reach_the_script(line, tmp_path):
 FINAL_WRITES = {"job": ["--once-for", "a"], "record": ["--record"], "partition": ["--record", "--partitions", "1"]}
 
 
+def await_warning(runner, words):
+    assert any(words in warning for warning in runner.stderr), f"run has ended without saying '{words}'"
+
+
 def finish_during_outage(stage, folder, kind):
     """Returns the node, which is down, the command line, and a runner whose command has succeeded."""
     cluster = Cluster(stage, "outage", nodes=1)
@@ -125,7 +129,7 @@ def finish_during_outage(stage, folder, kind):
     node.kill()
     (folder / "finish").touch()
     # This comes after 5 s, so the timeout of a request has passed.
-    assert "still trying" in runner.stderr.readline()
+    await_warning(runner, "still trying")
     return node, line, runner
 
 
@@ -150,8 +154,7 @@ def test_signal_ends_the_wait_for_the_cluster(stage, tmp_path, kind):
     _, _, runner = finish_during_outage(stage, tmp_path, kind)
     began = time.monotonic()
     runner.terminate()
-    while "has succeeded, but" not in (warning := runner.stderr.readline()):
-        assert warning, "run has ended without a warning"
+    await_warning(runner, "has succeeded, but")
     if kind != "partition":
         assert runner.wait(30) == -signal.SIGTERM
     assert time.monotonic() - began < 2

@@ -83,7 +83,7 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule29_takes_no_grace_for_a_hang",
         "rule29_work_without_a_grace_hangs_10_seconds_after_a_stop",
         "close has waited for",
-        [("_core/hold.py", " or _STOP_TIMEOUT", "")],
+        [("_core/hold.py", "now + _STOP_TIMEOUT", "now")],
     ),
     WrongClient(
         "rule29_delays_the_function_by_default",

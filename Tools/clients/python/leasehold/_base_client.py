@@ -103,8 +103,9 @@ class BaseClient:
         capacity: How many holders this one allows at once, including itself: the size of a semaphore.
         shared: Holds the lease as a reader: beside other readers, but never beside a holder with capacity 1.
         lock_delay: How long the lease stays unavailable after a loss, in seconds.
-        grace: How long the work may take to finish once `stopping` is set, in seconds. Then it hangs: a loss. Without
-            a grace, a task is cancelled at once, and the work hangs after 10 s.
+        grace: How long the work may take to finish once `stopping` is set, in seconds. Then it is interrupted as at a
+            loss, and hangs unless it returns within 1 s. Without a grace, a task is cancelled at once, and the work
+            hangs after 10 s.
         progress_timeout: The work also hangs if it calls neither `check` nor `save` for this many seconds.
         on_loss: Called once at a loss, on another thread, for example `exit_process`. The default logs a warning if
             the work has not returned after 10 s.

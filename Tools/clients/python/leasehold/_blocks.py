@@ -121,7 +121,7 @@ def cancel_when_signalled(session: Session, activity: Activity) -> TaskCanceller
 
 def _urgency(activity: Activity, task: asyncio.Task[Any]) -> int:
     if isinstance(activity, Hold):
-        endings = filter(None, (tenure.ending(_system.now()) for tenure in activity.tenures))
+        endings = filter(None, (tenure.ending_for_work(_system.now()) for tenure in activity.tenures))
         if any(ending.is_loss or activity.transferring_task is not task for ending in endings):
             return 2
         if activity.options.work.grace:

@@ -88,7 +88,7 @@ class AsyncStateEvent:
 
 
 def _ending(session: Session, tenure: Tenure) -> Ending | None:
-    return tenure.ending(_system.now()) if session.runtime.is_current else FORKED
+    return tenure.ending_for_work(_system.now()) if session.runtime.is_current else FORKED
 
 
 def _should_stop(session: Session, activity: Activity) -> bool:
@@ -209,7 +209,7 @@ class Lease(BaseLease):
 
     @property
     def lost(self) -> threading.Event:
-        """Set only when this lease is no longer held."""
+        """Set only when the work can no longer use this lease: after a loss, the end of its grace, or its release."""
         return self._lost
 
     def update(self, value: str | bytes) -> None:

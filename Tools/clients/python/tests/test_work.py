@@ -31,15 +31,43 @@ class SupervisionTests(WorldTest):
         self.work("a", grace=40)
         closed, began = Ticket(), self.world.now
         self.world.core.close(Caller(), closed, began)
-        self.assertEqual((self.finish(closed).time, self.world.losses), (began + 40, [("a", "hung")]))
+        self.assertEqual((self.finish(closed).time, self.world.losses), (began + 41, [("a", "hung")]))
         self.world.run(16)
         self.assert_no_claims()
         self.assertEqual(self.sent("release"), [])
 
+    def test_work_that_returns_within_a_second_after_its_grace_has_not_hung(self):
+        hold, closed, saved = self.work("a", grace=2, progress_timeout=2.5), Ticket(), Ticket()
+        (claim,), (tenure,), began = hold.claims, hold.tenures, self.world.now
+        self.world.set_all(lambda attempt, end: attempt.method == "PUT" or self.world.healthy(attempt, end))
+        self.world.core.close(Caller(), closed, began)
+        self.world.core.holder.save(claim, tenure, b"late", saved, began)
+        self.world.run(2.9)
+        self.assertEqual((saved.time, saved.error.reason, tenure.valid_for(self.world.now)), (began + 2, "hung", 0))
+        self.assertEqual((closed.time, self.sent("release")), (None, []))
+        self.end(hold)
+        self.finish(closed)
+        self.assert_no_claims()
+        self.assertEqual((hold.loss, self.world.losses, self.world.warnings), (None, [], []))
+
+    def test_lease_is_renewed_in_the_second_after_the_grace(self):
+        hold = self.work("a", grace=4.5)
+        self.world.core.close(Caller(), Ticket(), self.world.now)
+        self.world.run(5.4)
+        self.assertEqual((len(self.sent("renew")), hold.loss), (1, None))
+
+    def test_end_of_the_validity_in_the_second_after_the_grace_is_a_loss_at_once(self):
+        hold = self.work("a", grace=14.5)
+        valid_until = hold.tenures[0].valid_until
+        self.world.set_all(self.world.silent)
+        self.world.core.close(Caller(), Ticket(), self.world.now)
+        self.world.run(20, lambda: hold.loss)
+        self.assertEqual((self.world.now, self.world.losses), (valid_until, [("a", "expired_locally")]))
+
     def test_end_of_the_wait_at_the_exit_is_no_loss(self):
         hold, exited, began = self.work("a", grace=40, exits_process=True), Ticket(), self.world.now
         self.world.core.handle_exit(Caller(), exited, began)
-        self.assertEqual((self.finish(exited).time, hold.loss), (began + 40, None))
+        self.assertEqual((self.finish(exited).time, hold.loss), (began + 41, None))
         self.world.cluster.live("a")[0].reason = "revoked"
         self.world.run(16)
         self.assertEqual(hold.loss.reason, "revoked")
@@ -47,7 +75,7 @@ class SupervisionTests(WorldTest):
     def test_loss_of_one_lease_begins_the_grace_of_the_others(self):
         self.work("a", "b", grace=10)
         self.world.cluster.live("a")[0].reason = "revoked"
-        self.world.run(16)
+        self.world.run(17)
         self.assertEqual(self.world.losses, [("a", "revoked"), ("b", "hung")])
 
     def test_work_that_returns_after_a_loss_stops_the_exit_timers(self):
@@ -76,7 +104,7 @@ class SupervisionTests(WorldTest):
         hold, waiter = self.work("a", "b", grace=10), self.start(wait=60)
         self.world.run(1)
         hold.transfer(hold.claims[0], hold.tenures[0], waiter.claim.id, Ticket(), self.world.now)
-        self.world.run(11)
+        self.world.run(12)
         self.assertEqual(self.world.losses, [("b", "hung")])
 
     def test_decline_survives_a_new_registration(self):
@@ -190,9 +218,20 @@ class WorkTests(ClientTest):
     def test_hang_after_close_does_not_fail_a_leader_that_stops_at_errors(self):
         def body(lease):
             self.client.close()
-            return lease.lost.wait(HANG)
+            lease.lost.wait(HANG)
+            self.advance(1)
+            return losses.get(timeout=HANG)
 
-        self.assertIsNone(self.client.lead("a", body, grace=1e-300, on_error="stop"))
+        losses = queue.Queue()
+        self.assertIsNone(self.client.lead("a", body, grace=1e-300, on_error="stop", on_loss=losses.put))
+
+    @in_loop
+    async def test_task_that_is_cancelled_at_the_end_of_its_grace_is_only_stopped(self):
+        with self.assertRaises(LeaseholdError) as caught:
+            async with self.tasks.lease("a", grace=1e-300):
+                await self.tasks.close()
+                await forever()
+        self.assertEqual((caught.exception.code, self.cluster.live()), ("stopped", []))
 
     def test_end_of_a_save_counts_as_progress(self):
         with self.client.lease("a") as lease:

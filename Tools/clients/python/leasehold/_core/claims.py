@@ -136,9 +136,15 @@ class ClaimTable:
             if claim.loss_ticket is not None:
                 self._effects.append(Completed(claim.loss_ticket, error=error))
 
+    def interrupt(self, claim: Claim, tenure: Tenure, now: float) -> None:
+        """Makes a held lease unusable for its work, and fails the work's requests. The renewals go on."""
+        if tenure.ending(now) is None:
+            tenure.interrupt()
+            self._stop_operation(claim, now)
+
     def begin_transfer(self, claim: Claim, tenure: Tenure, now: float) -> None:
         """Ends a tenure without a loss and without a release. Raises if it has ended before."""
-        if ending := tenure.ending(now):
+        if ending := tenure.ending_for_work(now):
             raise ending.error(tenure.name)
         tenure.finish(now, "transferred")
         self._stop_renewing(claim, now)

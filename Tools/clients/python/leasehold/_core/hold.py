@@ -20,6 +20,8 @@ from .tenure import Tenure
 _HOLDER_READ_TIMEOUT = 1.0
 #: After how many seconds work without a grace hangs, once it should stop.
 _STOP_TIMEOUT = 10.0
+#: After how many seconds work hangs that was interrupted at the end of its grace.
+_RETURN_TIMEOUT = 1.0
 
 
 class WorkState(enum.Enum):
@@ -75,7 +77,7 @@ class Hold(Activity):
         self.loss: LeaseLostError | None = None
         self.names = sorted(set(names), key=str.encode)
         self._pause = pause
-        self._is_grace_over = self._is_exiting = False
+        self._is_stopping = self._is_overdue = self._is_exiting = False
         #: One for each name, once all are held. Any thread can read it.
         self.tenures: list[Tenure] = []
         self._ticket: Any = None
@@ -83,7 +85,7 @@ class Hold(Activity):
 
     @property
     def delays_close(self) -> bool:
-        return bool(self.tenures) and not self.has_ended and not self._is_grace_over
+        return bool(self.tenures) and not self.has_ended and not self._is_overdue
 
     def start(self, ticket: Any, now: float) -> None:
         self._ticket = ticket
@@ -93,7 +95,8 @@ class Hold(Activity):
             self._acquire_first(now)
 
     def end(self, now: float) -> None:
-        for timer in (self._acquire_first, self._check_progress, self._end_grace, self._apply_loss_policy):
+        stop_timers = (self._end_grace, self._handle_overdue_work)
+        for timer in (self._acquire_first, self._check_progress, *stop_timers, self._apply_loss_policy):
             self.core.timers.discard(timer)
         if self._ticket is not None:
             self._fail(LeaseholdError("stopped", f"the wait for {self.names[0]} was given up"), now)
@@ -201,15 +204,26 @@ class Hold(Activity):
         deadline = self.progress_at + self.options.work.progress_timeout
         if now < deadline:
             self.core.timers.set(self._check_progress, deadline)
-        elif any(tenure.ending(now) is None for tenure in self.tenures):
+        elif any(tenure.ending_for_work(now) is None for tenure in self.tenures):
             self._handle_hang(now)
 
     def _begin_grace(self, now: float) -> None:
-        if self.delays_close and self._end_grace not in self.core.timers:
-            self.core.timers.set(self._end_grace, now + (self.options.work.grace or _STOP_TIMEOUT))
+        if self._is_stopping or not self.delays_close:
+            return
+        self._is_stopping = True
+        if self.options.work.grace:
+            self.core.timers.set(self._end_grace, now + self.options.work.grace)
+        else:
+            self.core.timers.set(self._handle_overdue_work, now + _STOP_TIMEOUT)
 
     def _end_grace(self, now: float) -> None:
-        self._is_grace_over = True
+        for claim, tenure in zip(self.claims, self.tenures):
+            self.core.claims.interrupt(claim, tenure, now)
+        self.core.effects.append(Changed(self))
+        self.core.timers.set(self._handle_overdue_work, now + _RETURN_TIMEOUT)
+
+    def _handle_overdue_work(self, now: float) -> None:
+        self._is_overdue = True
         if self._is_exiting and self.loss is None:
             # The lease stays held until the process ends. A loss policy could replace the exit status of the program.
             self.core.effects.append(Notice(f"the work of {self.names[0]} has not returned, and ends with the process"))

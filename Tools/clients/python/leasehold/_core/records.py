@@ -68,7 +68,7 @@ class _Operation:
 
     def next_deadline(self, now: float) -> float:
         """A request whose turn comes after the end of the tenure is never sent."""
-        return now if self.tenure.ending(now) else self.deadline
+        return now if self.tenure.ending_for_work(now) else self.deadline
 
 
 class HolderOperations:
@@ -141,7 +141,7 @@ class HolderOperations:
         claim.operation_request = None
         if error is not None and (reason := end_reason(error)):
             self._lose(claim, reason, now, grace_end(error, result.started_at))
-        if error is not None and (ending := tenure.ending(now)):
+        if error is not None and (ending := tenure.ending_for_work(now)):
             error = ending.error(tenure.name)
         self._effects.append(Completed(operation.ticket, result.value, error))
         claim.operations.popleft()

@@ -38,6 +38,7 @@ class Tenure:
         self.record: bytes | None = None
         self.record_version: str | None = None
         self._ending: dict[None, Ending] = {}
+        self._is_interrupted = False
         self._ttl = ttl
         self.expect_renewal(math.inf)
 
@@ -65,6 +66,14 @@ class Tenure:
         if now >= self.valid_until:
             return self._ending.setdefault(None, self._expiration(now))
         return self._ending.get(None)
+
+    def ending_for_work(self, now: float) -> Ending | None:
+        """Like `ending`, but for the work, which can no longer use the lease once its grace has ended."""
+        return self.ending(now) or (Ending("hung", True) if self._is_interrupted else None)
+
+    def interrupt(self) -> None:
+        """Makes the lease unusable for its work. The lease is still held and renewed."""
+        self._is_interrupted = True
 
     @property
     def is_transferred(self) -> bool:
@@ -96,4 +105,5 @@ class Tenure:
     def valid_for(self, now: float) -> float:
         """For how many seconds no other client gets the lease."""
         ending = self.ending(now)
-        return 0.0 if ending and not ending.is_loss else max(0.0, self.valid_until - now)
+        is_given_up = self._is_interrupted or (ending is not None and not ending.is_loss)
+        return 0.0 if is_given_up else max(0.0, self.valid_until - now)

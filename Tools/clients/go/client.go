@@ -136,9 +136,9 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 // hasLoneEndpoint reports whether c.endpoints lists one endpoint once for each of its connection pools.
 func (c *Client) hasLoneEndpoint() bool { return len(c.config.Endpoints) == 1 }
 
-// Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace or else
-// 10 s, and then at most 1 s for the releases. The lease of work that hangs is not released. Later calls fail
-// with [ErrStopped].
+// Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace plus 1 s,
+// or for 10 s without a grace. Then it waits at most 1 s for the releases. The lease of work that hangs is not
+// released. Later calls fail with [ErrStopped].
 //
 // Work must write "go client.Close()", or it would wait for itself until it hangs. Close can be called more than once,
 // and always returns nil.

@@ -18,8 +18,9 @@
 // each step that must not run twice. A process can be paused after any check, so also pass the token to the resource
 // that the lease protects. A [LossPolicy] can end the process at the loss.
 //
-// Work hangs if it outlasts Options.ProgressTimeout, or an orderly stop by its grace, or by 10 s without one. That is a
-// loss with the reason "hung". The lease is no longer renewed, and is not released while the work runs.
+// Work hangs if it outlasts Options.ProgressTimeout, or if it has not returned 1 s after the end of its grace. Without
+// a grace, it hangs 10 s after an orderly stop. A hang is a loss with the reason "hung". The lease is no longer
+// renewed, and is not released while the work runs.
 //
 // # Errors
 //

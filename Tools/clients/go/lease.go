@@ -29,9 +29,11 @@ type Lease interface {
 
 	// Stopping returns a channel that is closed when the work should finish, and at every end of the lease.
 	// With Options.Grace, the context of the work outlasts an orderly stop by that time.
+	//
+	// To sleep between two polls, select on this channel and on [time.After]. That does not count as progress.
 	Stopping() <-chan struct{}
 
-	// Lost returns a channel that is closed at a loss. A release or a transfer is no loss.
+	// Lost returns a channel that is closed at a loss, and at the end of a grace. A release or a transfer is no loss.
 	Lost() <-chan struct{}
 
 	// Record returns the record as of the grant, or of the last Save or Reload. It sends no request.

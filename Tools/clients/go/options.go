@@ -28,6 +28,8 @@ const (
 	defaultReplacementTimeout = 10 * time.Minute
 	// returnTimeout is how long interrupted work may take to return, unless the options have another time.
 	returnTimeout = 10 * time.Second
+	// returnTimeoutAfterGrace is how long work may take to return after the end of its grace has interrupted it.
+	returnTimeoutAfterGrace = time.Second
 )
 
 // Options are for [Client.WithLease] and [Client.WithLeases]. The options of the other calls have some of these fields,
@@ -46,8 +48,9 @@ type Options struct {
 	Value []byte
 	// LockDelay is how long the lease stays blocked for others after it has expired. It is at most 24 h.
 	LockDelay time.Duration
-	// Grace is how long work may run after an orderly stop before its context is cancelled. Then it hangs. By default,
-	// there is none: the context is cancelled at once, and the work hangs if it has not returned after 10 s.
+	// Grace is how long work may run after an orderly stop before its context is cancelled. Then the lease is
+	// unusable, and the work hangs unless it returns within 1 s. By default, there is no grace: the context is cancelled
+	// at once, and the work hangs if it has not returned after 10 s.
 	Grace time.Duration
 	// ProgressTimeout is how long work may run without calling Check or Save on its lease. Then it hangs. By default,
 	// there is no limit.
@@ -151,7 +154,12 @@ func (o Options) withDefaults(names ...string) (Options, error) {
 }
 
 // stopTimeout returns the time from a stop until the work hangs.
-func (o Options) stopTimeout() time.Duration { return cmp.Or(o.Grace, returnTimeout) }
+func (o Options) stopTimeout() time.Duration {
+	if o.Grace == 0 {
+		return returnTimeout
+	}
+	return min(o.Grace, Forever-returnTimeoutAfterGrace) + returnTimeoutAfterGrace // The sum must not overflow.
+}
 
 // checkUnit refuses a positive duration below 1 ms. It is a number without a unit, such as "Wait: 30".
 func checkUnit(field string, d time.Duration, code Code) error {

@@ -78,8 +78,12 @@ func (s *supervisor) recordProgress() {
 
 // repeatsSignal reports whether an error of the work says only that it was stopped.
 func (s *supervisor) repeatsSignal(err error) bool {
-	return s.stopping.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(s.stopping)) ||
-		slices.ContainsFunc(s.leases, func(lease *tenure) bool { return errors.Is(err, lease.err()) }))
+	if s.stopping.Err() == nil {
+		return false
+	}
+	isCause := errors.Is(err, context.Cause(s.stopping)) || errors.Is(err, context.Cause(s.workCtx))
+	isFromLease := slices.ContainsFunc(s.leases, func(lease *tenure) bool { return errors.Is(err, lease.err()) })
+	return errors.Is(err, context.Canceled) || isCause || isFromLease
 }
 
 // A workFunc is work under all leases of a call.
@@ -99,9 +103,9 @@ func (s *supervisor) run(work workFunc) error {
 // monitor applies the grace, the progress timeout and the loss policy until the work has returned.
 func (s *supervisor) monitor(returned <-chan struct{}) {
 	var (
-		stopping, losses         = s.stopping.Done(), s.losses
-		grace, progress, overdue <-chan time.Time
-		loss                     *Error
+		stopping, losses               = s.stopping.Done(), s.losses
+		grace, hang, progress, overdue <-chan time.Time
+		loss                           *Error
 	)
 	if s.spec.ProgressTimeout > 0 {
 		progress = time.After(s.spec.ProgressTimeout)
@@ -111,12 +115,22 @@ func (s *supervisor) monitor(returned <-chan struct{}) {
 		case <-returned:
 			return
 		case <-stopping:
-			stopping, grace = nil, time.After(s.spec.stopTimeout())
+			stopping = nil
+			if s.spec.Grace > 0 {
+				grace = time.After(s.spec.Grace)
+			} else {
+				hang = time.After(returnTimeout)
+			}
 			// The lost lease can be that of a surrounding call.
 			if cause := context.Cause(s.stopping); s.spec.Grace == 0 || codeOf(cause) == ErrLost {
 				s.cancelWork(cause)
 			}
 		case <-grace:
+			for _, lease := range s.leases {
+				lease.interrupt()
+			}
+			hang = time.After(returnTimeoutAfterGrace)
+		case <-hang:
 			s.handleHang()
 		case <-progress:
 			if idle := s.client.now() - instant(s.progressAt.Load()); idle < s.spec.ProgressTimeout {

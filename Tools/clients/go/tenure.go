@@ -17,7 +17,7 @@ type tenure struct {
 	isExclusive bool
 	renewal     *renewal
 	supervisor  *supervisor
-	// held ends with the tenure.
+	// held ends with the tenure, or at its interruption.
 	held       context.Context
 	cancelHeld context.CancelCauseFunc
 	lost       chan struct{}
@@ -34,7 +34,9 @@ type tenure struct {
 	// ending is set once, at the loss or when the work has returned.
 	ending *Error
 	isLost bool
-	record Record
+	// interruption is set at the end of a grace. The work can no longer use the lease, which is still held and renewed.
+	interruption *Error
+	record       Record
 }
 
 func (l *tenure) Name() string          { return l.claim.Name }
@@ -97,8 +99,8 @@ func (l *tenure) Transfer(claim ClaimID) error {
 func (l *tenure) beginTransfer() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.expireLocked(l.client.now()); l.ending != nil {
-		return l.ending
+	if _, err := l.validityLocked(); err != nil {
+		return err
 	}
 	l.transferInFlight.Add(1)
 	l.endLocked(lostError(l.Name(), "transferred"), false)
@@ -139,15 +141,33 @@ func (l *tenure) sendChange(ctx context.Context, r *request) error {
 	return l.client.send(ctx, r)
 }
 
-// validity returns the remaining time, or why the lease has ended. It signals a loss that it finds.
+// validity returns the remaining time, or why the work can no longer use the lease. It signals a loss that it finds.
 func (l *tenure) validity() (time.Duration, *Error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.validityLocked()
+}
+
+func (l *tenure) validityLocked() (time.Duration, *Error) {
 	now := l.client.now()
-	if l.expireLocked(now); l.ending != nil {
-		return 0, l.ending
+	l.expireLocked(now)
+	if err := cmp.Or(l.ending, l.interruption); err != nil {
+		return 0, err
 	}
 	return l.validUntil - now, nil
+}
+
+// interrupt shows the work a loss at the end of its grace. The loss counts only if the work does not return in time.
+func (l *tenure) interrupt() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, err := l.validityLocked(); err != nil {
+		return
+	}
+	l.interruption = lostError(l.Name(), reasonHung)
+	close(l.lost)
+	l.supervisor.interrupt(l.interruption)
+	l.cancelHeld(l.interruption)
 }
 
 // extend records a renewal, unless it comes too late. It returns the end of the validity, which is at most one TTL
@@ -189,7 +209,9 @@ func (l *tenure) endLocked(ending *Error, isLoss bool) {
 	}
 	l.ending, l.isLost = ending, isLoss
 	if isLoss {
-		close(l.lost)
+		if l.interruption == nil {
+			close(l.lost)
+		}
 		l.supervisor.handleLoss(ending)
 		l.logLoss(ending)
 	}

@@ -174,7 +174,11 @@ func (c *Client) runTenure(ctx context.Context, names []string, spec *claimSpec,
 	result.hasRun = true
 	if result.err = s.run(work); result.err == nil && spec.job.Occurrence != "" {
 		// Work that was asked to stop may have returned before it was complete.
-		result.err = cmp.Or(s.leases[0].err(), contextError(s.stopping))
+		if _, ending := s.leases[0].validity(); ending != nil && !ending.isHang() {
+			result.err = ending
+		} else {
+			result.err = contextError(s.stopping) // The end of a grace is no loss if the work has returned in time.
+		}
 		completesJob = result.err == nil
 	}
 	return result

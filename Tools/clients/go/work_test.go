@@ -86,11 +86,13 @@ func TestLossOfASurroundingLeaseGetsNoGrace(t *testing.T) {
 }
 
 func TestOnlyTheGraceDelaysTheInterruption(t *testing.T) {
-	for grace, hangsAfter := range map[time.Duration]time.Duration{0: 10 * time.Second, 20 * time.Second: 20 * time.Second} {
+	for grace, hangsAfter := range map[time.Duration]time.Duration{0: 10 * time.Second, 20 * time.Second: 21 * time.Second} {
 		for _, readsStopping := range []bool{false, true} {
 			simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 				time.AfterFunc(time.Second, func() { c.Close() })
-				err := c.WithLease(t.Context(), "x", Options{Grace: grace}, func(ctx context.Context, lease Lease) error {
+				hung := make(chan struct{})
+				options := Options{Grace: grace, OnLoss: LossPolicy{Action: func(*Error) { close(hung) }}}
+				err := c.WithLease(t.Context(), "x", options, func(ctx context.Context, lease Lease) error {
 					if readsStopping {
 						<-lease.Stopping()
 						expect(t, "time of the stop", f.elapsed(), time.Second)
@@ -98,7 +100,7 @@ func TestOnlyTheGraceDelaysTheInterruption(t *testing.T) {
 					<-ctx.Done()
 					expect(t, "time of the interruption", f.elapsed(), time.Second+grace)
 					expect(t, "is an orderly stop", codeOf(context.Cause(ctx)) == ErrStopped, grace == 0)
-					<-lease.Lost()
+					<-hung
 					expect(t, "time of the hang", f.elapsed(), time.Second+hangsAfter)
 					return nil
 				})
@@ -106,6 +108,41 @@ func TestOnlyTheGraceDelaysTheInterruption(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestWorkThatReturnsWithinASecondAfterItsGraceHasNotHung(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("record", fakeReply{})
+		options := JobOptions{Grace: 4500 * time.Millisecond, OnLoss: LossPolicy{Action: func(*Error) { t.Error("the action was called") }}}
+		_, err := c.RunJob(t.Context(), "x", Job{OncePer: Day}, options, func(ctx context.Context, lease Lease) error {
+			go c.Close()
+			expectError(t, lease.Save(context.WithoutCancel(ctx), nil), ErrLost)
+			expect(t, "end of the save", f.elapsed(), options.Grace)
+			expect(t, "reason", endReason(lease.Check()), "hung")
+			<-lease.Lost()
+			time.Sleep(999 * time.Millisecond)
+			expect(t, "renewals", len(f.received("renew")), 1)
+			return nil
+		})
+		expectError(t, err, ErrStopped)
+		expect(t, "is a loss", errors.Is(err, ErrLost), false)
+		expect(t, "is a success", f.received("release")[0].Succeeded, false)
+		expect(t, "warnings", len(f.logged()), 0)
+	})
+}
+
+func TestEndOfTheValidityInTheSecondAfterTheGraceIsALossAtOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("renew", fakeReply{})
+		lost := make(chan struct{})
+		options := Options{Grace: 13500 * time.Millisecond, OnLoss: LossPolicy{Action: func(*Error) { close(lost) }}}
+		err := c.WithLease(endingAfter(t, time.Second), "x", options, func(context.Context, Lease) error {
+			<-lost
+			expect(t, "time of the loss", f.elapsed(), defaultTTL)
+			return nil
+		})
+		expect(t, "reason", endReason(err), "expired_locally")
+	})
 }
 
 func TestCloseFromTheWorkEndsAtTheHangAndReleasesNothing(t *testing.T) {

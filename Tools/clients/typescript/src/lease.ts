@@ -5,6 +5,7 @@ import { readRecord, writeRecord } from "./records.js";
 import type { Requests } from "./requests.js";
 import type { Scope } from "./scope.js";
 import { checkOptions } from "./settings.js";
+import { ChildController } from "./signals.js";
 import type { Tenure } from "./tenure.js";
 import type { CallOptions, Data, Lease, LeaseRecord } from "./types.js";
 import { asBigInt, asClaimID, encodeContent, encodeValue, makeRecord, parseBody, toJSON } from "./wire.js";
@@ -43,11 +44,13 @@ export class HeldLease implements Lease {
   }
 
   get isLost(): boolean {
+    if (this.#tenure.interruption) return true;
     return !this.#tenure.isHeld() && this.#tenure.loss !== undefined;
   }
 
   get validForMs(): number {
-    return this.#tenure.isHeld() ? Math.max(0, this.#tenure.validUntil - this.#requests.clock.now()) : 0;
+    const isUsable = this.#tenure.isHeld() && !this.#tenure.interruption;
+    return isUsable ? Math.max(0, this.#tenure.validUntil - this.#requests.clock.now()) : 0;
   }
 
   readonly check = (): void => {
@@ -128,23 +131,29 @@ export class HeldLease implements Lease {
     checkOptions(options ?? {}, ["signal"]);
     const { clock, timeoutMs } = this.#requests;
     const { cluster, ttlMs } = this.#tenure.claim;
-    const [deadline, signal] = [clock.now() + (kind === "save" ? ttlMs : timeoutMs), options?.signal];
+    const deadline = clock.now() + (kind === "save" ? ttlMs : timeoutMs);
     const beforeAttempt = () => this.#tenure.check();
-    const request = { deadline, signal, cluster, ttlMs, silenceMs: silenceFor(ttlMs), beforeAttempt };
     if (kind === "save") this.#scope.recordProgress();
     beforeAttempt();
+    const cancellation = new ChildController(options?.signal, this.#tenure.requestSignal);
+    const { signal } = cancellation;
+    const request = { deadline, signal, cluster, ttlMs, silenceMs: silenceFor(ttlMs), beforeAttempt };
     this.#turns ??= new Lane(clock, 1);
-    await this.#turns.enter(deadline, signal);
+    let hasTurn = false;
     try {
+      await this.#turns.enter(deadline, signal);
+      hasTurn = true;
       return await send(request);
     } catch (error) {
       const reason = endReason(error);
       if (reason) this.#tenure.lose(reason);
-      if (codeOf(error) !== "outcome_unknown") this.#tenure.check();
+      // A loss has one error, whenever it occurs. That error does not say whether the write has taken effect (rule 15).
+      this.#tenure.check();
       throw error;
     } finally {
+      cancellation.detach();
       if (kind === "save") this.#scope.recordProgress();
-      this.#turns.leave();
+      if (hasTurn) this.#turns.leave();
     }
   }
 }

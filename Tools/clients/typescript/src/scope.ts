@@ -93,8 +93,7 @@ export class Scope {
 
   /** Runs the work, and makes the leases unusable. It never rejects. Call `release` afterwards. */
   async run<T>(work: () => T, onHang = doNothing): Promise<Outcome<Awaited<T>>> {
-    const { progressTimeoutMs = Infinity, callerTenures = [] } = this.#options;
-    const graceMs = stopTimeout(this.#options.graceMs);
+    const { graceMs, progressTimeoutMs = Infinity, callerTenures = [] } = this.#options;
     const { stopping } = this.signals;
     this.#hasWorkStarted = true;
     tenuresBySignal.set(this.signals.interruption, [...callerTenures, ...this.#tenures]);
@@ -103,9 +102,9 @@ export class Scope {
       for (const tenure of this.#tenures) if (tenure.isHeld()) tenure.lose("hung");
       // A pause of the process that has cost the lease is no fault of the work.
       if (hadLoss || this.loss?.reason !== "process_paused") onHang();
-      else this.#cancels.push(this.#session.clock.at(this.#session.clock.now() + graceMs, onHang));
+      else this.#cancels.push(this.#session.clock.at(this.#session.clock.now() + stopTimeout(graceMs), onHang));
     });
-    this.#cancels.push(onAbort(stopping, () => this.#watchdog?.startGrace(graceMs)));
+    this.#cancels.push(onAbort(stopping, () => this.#watchdog?.beginStop(graceMs, () => this.#handleGraceEnd())));
     try {
       const value = await runWork(work);
       return { kind: "returned", value, wasStopped: stopping.aborted };
@@ -205,6 +204,13 @@ export class Scope {
     }
     if (this.signals.interruption.aborted) return;
     this.signals.interrupt(new LeaseholdError("stopped", "the lease is being released"));
+  }
+
+  #handleGraceEnd(): void {
+    for (const tenure of this.#tenures) tenure.interrupt();
+    // If no lease is held any more, the work has already been interrupted.
+    const interruption = this.#tenures.find((tenure) => tenure.interruption)?.interruption;
+    if (interruption) this.signals.interrupt(interruption);
   }
 
   #handleLoss(tenure: Tenure, loss: LeaseLostError): void {

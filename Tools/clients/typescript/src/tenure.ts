@@ -21,6 +21,8 @@ export class Tenure {
   validUntil: number;
   /** Set if the lease was lost before its work had ended. */
   loss: LeaseLostError | undefined;
+  /** Set at the end of a grace. The work can no longer use the lease, which is still held and renewed. */
+  interruption: LeaseLostError | undefined;
   readonly #clock: Clock;
   readonly #onLoss: (loss: LeaseLostError) => void;
   /** When the renewal was due, and then when an attempt last failed. */
@@ -30,6 +32,7 @@ export class Tenure {
   /** Set when the holder gives the lease up. */
   #finishedAs: LossReason | undefined;
   #cancelTimer: Cancel;
+  #requests: AbortController | undefined;
 
   constructor(clock: Clock, claim: Claim, token: bigint, validUntil: number, onLoss: (loss: LeaseLostError) => void) {
     this.claim = claim;
@@ -48,6 +51,20 @@ export class Tenure {
 
   check(): void {
     if (!this.isHeld()) throw this.loss ?? new LeaseLostError(this.claim.name, this.#finishedAs ?? "released");
+    if (this.interruption) throw this.interruption;
+  }
+
+  /** Ends the requests of the work at a loss or an interruption. Call `check` before you read it. */
+  get requestSignal(): AbortSignal {
+    this.#requests ??= new AbortController();
+    return this.#requests.signal;
+  }
+
+  /** Shows the work a loss at the end of its grace. The loss counts only if the work does not return in time. */
+  interrupt(): void {
+    if (!this.isHeld()) return;
+    this.interruption = new LeaseLostError(this.claim.name, "hung");
+    this.#requests?.abort(this.interruption);
   }
 
   extend(validUntil: number): void {
@@ -83,6 +100,7 @@ export class Tenure {
     this.loss = new LeaseLostError(this.claim.name, reason, { lastAttempt });
     this.#cancelTimer();
     this.#onLoss(this.loss);
+    this.#requests?.abort(this.loss);
   }
 
   /** Records that the work has ended. If the validity has passed by then, that is a loss. */

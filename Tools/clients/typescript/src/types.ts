@@ -81,7 +81,8 @@ export interface AcquireOptions extends ValueOptions {
 /** The options of every call that runs work under a lease. Its signal begins an orderly stop. */
 export interface WorkOptions extends HolderOptions {
   /**
-   * How long the work may continue after `stopping` without an interruption. Then the lease is lost as `hung`.
+   * How long the work may continue after `stopping` without an interruption. Then the lease is unusable, and the
+   * work hangs unless it returns within 1 s.
    * Default: 0, so an orderly stop interrupts at once, and the work hangs if it has not returned after 10 s.
    */
   graceMs?: number | undefined;
@@ -186,7 +187,7 @@ export interface Lease {
   readonly signal: AbortSignal;
   /** Asks the work to finish: at a move, a cancellation or `close`, and whenever `signal` aborts. */
   readonly stopping: AbortSignal;
-  /** Whether the lease was lost. An orderly stop, a release and a transfer are no losses. */
+  /** Whether the lease was lost, or its grace has ended. An orderly stop, a release and a transfer are no losses. */
   readonly isLost: boolean;
   /** The occurrence, if this is the lease of a job. */
   readonly occurrence: string | undefined;

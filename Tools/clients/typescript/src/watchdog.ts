@@ -1,13 +1,16 @@
 import type { Cancel, Clock } from "./clock.js";
 import { doNothing } from "./signals.js";
+import { RETURN_AFTER_GRACE_MS, stopTimeout } from "./work.js";
 
-/** Reports once that work hangs: it has missed its deadline for progress, or has outlasted its grace (rule 29). */
+/** Reports once that work hangs: it has missed its deadline for progress, or has not stopped in time (rule 29). */
 export class Watchdog {
   readonly #clock: Clock;
   readonly #onHang: () => void;
   #progressTimeoutMs: number;
   #progressAt: number;
   #graceEnd = Infinity;
+  #returnDeadline = Infinity;
+  #onGraceEnd = doNothing;
   #hasEnded = false;
   #cancelTimer: Cancel = doNothing;
 
@@ -25,13 +28,16 @@ export class Watchdog {
     this.#progressAt = this.#clock.now();
   }
 
-  /** After a loss, the work can no longer show progress. Only the grace remains. */
+  /** After a loss, the work can no longer show progress. Only its time to stop remains. */
   ignoreProgress(): void {
     this.#progressTimeoutMs = Infinity;
   }
 
-  startGrace(graceMs: number): void {
-    this.#graceEnd = this.#clock.now() + graceMs;
+  /** Limits the time for which the work may still run. If it has a grace, `onGraceEnd` must interrupt it. */
+  beginStop(graceMs: number | undefined, onGraceEnd: () => void): void {
+    this.#onGraceEnd = onGraceEnd;
+    if (graceMs) this.#graceEnd = this.#clock.now() + graceMs;
+    else this.#returnDeadline = this.#clock.now() + stopTimeout(graceMs);
     this.#schedule();
   }
 
@@ -41,13 +47,21 @@ export class Watchdog {
   }
 
   get #deadline(): number {
-    return this.#hasEnded ? Infinity : Math.min(this.#graceEnd, this.#progressAt + this.#progressTimeoutMs);
+    if (this.#hasEnded) return Infinity;
+    return Math.min(this.#graceEnd, this.#returnDeadline, this.#progressAt + this.#progressTimeoutMs);
   }
 
   #checkDeadline(): void {
     if (this.#clock.now() < this.#deadline) return;
-    this.end();
-    this.#onHang();
+    if (this.#deadline === this.#graceEnd) {
+      this.#graceEnd = Infinity;
+      this.#returnDeadline = this.#clock.now() + RETURN_AFTER_GRACE_MS;
+      this.ignoreProgress();
+      this.#onGraceEnd();
+    } else {
+      this.end();
+      this.#onHang();
+    }
   }
 
   #schedule(): void {

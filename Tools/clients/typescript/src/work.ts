@@ -3,9 +3,12 @@ import { LeaseLostError } from "./errors.js";
 
 const NO_GENERATOR = "the work must not be a generator, which would run after the release; iterate inside the work";
 
+/** How long work may take to return after the end of its grace has interrupted it. */
+export const RETURN_AFTER_GRACE_MS = 1000;
+
 /** How long work may take to return after `stopping`, before it hangs (rule 29). */
 export function stopTimeout(graceMs: number | undefined): number {
-  return graceMs || 10_000;
+  return graceMs ? graceMs + RETURN_AFTER_GRACE_MS : 10_000;
 }
 
 /** "Please finish" and the interruption (rule 27). */

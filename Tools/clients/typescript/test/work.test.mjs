@@ -5,7 +5,7 @@ import { lead } from "../dist/lead.js";
 import { PartitionWorker } from "../dist/partition-worker.js";
 import { holdOne } from "../dist/scope.js";
 import { pause } from "../dist/signals.js";
-import { count, fakeSession, healthy, never, observe, options, refusal } from "./fakes.mjs";
+import { count, fakeSession, healthy, never, observe, options, refusal, SILENT } from "./fakes.mjs";
 
 /** Starts a block whose work runs until the test calls `finish` or `fail`. */
 async function startWork(more, answer, call = holdOne) {
@@ -51,6 +51,38 @@ test("only the grace decides whether an orderly stop interrupts", async () => {
     assert.ok(lease.signal.aborted);
     assert.throws(lease.check, { reason: "hung" });
   }
+});
+
+const silentAt = (prefix) => (attempt) => (attempt.path.startsWith(prefix) ? SILENT : healthy(attempt));
+
+test("work hangs only if it has not returned a second after its grace", async () => {
+  for (const [returnsAfterMs, expected] of [
+    [999, []],
+    [1000, ["hung"]],
+  ]) {
+    const losses = [];
+    const more = { graceMs: 500, progressTimeoutMs: 700, onLoss: ({ reason }) => losses.push(reason) };
+    const { clock, controller, lease, sent, warnings, finish, outcome } = await startWork(more, silentAt("record"));
+    controller.abort();
+    const save = observe(lease.save("1"));
+    await clock.advance(500);
+    assert.deepEqual([save.error.reason, lease.signal.aborted, lease.validForMs], ["hung", true, 0]);
+    await clock.advance(returnsAfterMs);
+    assert.deepEqual([count(sent, "renew-batch"), count(sent, "release")], [1, 0]);
+    finish(7);
+    await clock.advance(0);
+    assert.deepEqual([losses, warnings.length, count(sent, "release")], [expected, expected.length, 1]);
+    assert.equal(outcome.error?.reason, expected[0]);
+  }
+});
+
+test("the end of the validity in the second after the grace is a loss at once", async () => {
+  const losses = [];
+  const more = { graceMs: 2500, onLoss: ({ reason }) => losses.push(reason) };
+  const { clock, controller } = await startWork(more, silentAt("renew"));
+  controller.abort();
+  await clock.advance(3000);
+  assert.deepEqual(losses, ["expired_locally"]);
 });
 
 test("a grace does not delay the cancellation of a wait", async () => {

@@ -25,8 +25,8 @@
 // # Errors
 //
 // Test for a [Code] with [errors.Is], and get the [Class] from an [Error] with [errors.As]. A request that fails has
-// changed nothing, unless its code is [ErrOutcomeUnknown]. If a context ends a call, the error matches the error of
-// that context.
+// changed nothing, unless its code is [ErrOutcomeUnknown] or [ErrLost]: a write that was in flight at a loss may have
+// taken effect before it. If a context ends a call, the error matches the error of that context.
 package leasehold
 
 // Version is the version of this library.

@@ -41,7 +41,7 @@ type Lease interface {
 
 	// Save writes the record of the lease. It fails with [ErrLost] if the lease has ended, so it never overwrites the
 	// record of a later holder. It retries through an outage while the lease is valid, for one TTL at most. Concurrent
-	// saves take turns. It counts as progress of the work.
+	// saves take turns. It counts as progress of the work. After [ErrLost], the next holder may find either record.
 	//
 	// To save after the work was interrupted, pass [context.WithoutCancel]. If the lease has several holders, Save fails
 	// with [ErrVersionMismatch] after another one has written: call Reload, and save again.

@@ -90,3 +90,29 @@ func TestLossBeforeTheWorkCallsNoAction(t *testing.T) {
 		}), ErrLost)
 	})
 }
+
+func TestEachCallInFlightAtALossFailsWithThatLoss(t *testing.T) {
+	for name, call := range map[string]func(context.Context, Lease) error{
+		"save":   func(ctx context.Context, lease Lease) error { return lease.Save(ctx, nil) },
+		"update": func(ctx context.Context, lease Lease) error { return lease.Update(ctx, nil) },
+		"reload": func(ctx context.Context, lease Lease) error { _, err := lease.Reload(ctx); return err },
+	} {
+		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+			c.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
+				f.setRule(func(fakeRequest) *fakeReply { return &fakeReply{} })
+				time.Sleep(defaultTTL - time.Second)
+				expect(t, name, codeOf(call(ctx, lease)), ErrLost)
+				return nil
+			})
+		})
+	}
+}
+
+func TestTransferThatRevealsALossFailsLikeCheck(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("transfer", fakeReply{status: 410, body: `{"error": "claim_unknown", "class": "ended", "message": "no"}`})
+		lease, err := c.Acquire(t.Context(), "x", AcquireOptions{})
+		expectError(t, err, nil)
+		expectError(t, lease.Transfer(8), ErrLost)
+	})
+}

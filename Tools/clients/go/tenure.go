@@ -90,10 +90,14 @@ func (l *tenure) Transfer(claim ClaimID) error {
 		return err
 	}
 	defer l.transferInFlight.Done()
-	return l.sendChange(l.client.running, &request{message: post("transfer", struct {
+	err := l.sendChange(l.client.running, &request{message: post("transfer", struct {
 		claimJSON
 		To ClaimID `json:"to"`
 	}{l.claim, claim}), parse: decodeInto(new(claimJSON), func(c *claimJSON) bool { return c.Name == l.Name() })})
+	if reason := endReason(err); reason != "" {
+		return lostError(l.Name(), reason)
+	}
+	return err
 }
 
 func (l *tenure) beginTransfer() error {
@@ -109,6 +113,7 @@ func (l *tenure) beginTransfer() error {
 }
 
 // inTurn calls f after the earlier users of turn, with a context that also ends with the tenure.
+// After a loss, it replaces any error of f with that loss, so that the error does not depend on timing.
 func (l *tenure) inTurn(ctx context.Context, turn semaphore, f func(context.Context) error) error {
 	ctx, cancel := untilDone(ctx, l.held)
 	defer cancel()
@@ -120,7 +125,10 @@ func (l *tenure) inTurn(ctx context.Context, turn semaphore, f func(context.Cont
 	if err := cmp.Or(l.err(), contextError(ctx)); err != nil {
 		return err
 	}
-	return f(ctx)
+	if err := f(ctx); err != nil {
+		return cmp.Or(l.err(), err)
+	}
+	return nil
 }
 
 // change sends a request under the claim. If the cluster reports that the claim has ended, the lease is lost.
@@ -129,10 +137,7 @@ func (l *tenure) change(ctx context.Context, r *request) error {
 	if reason := endReason(err); reason != "" {
 		l.end(reason, true)
 	}
-	if err == nil || codeOf(err) == ErrOutcomeUnknown {
-		return err
-	}
-	return cmp.Or(l.err(), err)
+	return err
 }
 
 func (l *tenure) sendChange(ctx context.Context, r *request) error {

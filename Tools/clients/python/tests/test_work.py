@@ -100,6 +100,12 @@ class SupervisionTests(WorldTest):
         self.assertEqual(self.finish(ticket).error.code, "transfer_refused")
         self.assertIn("by starting a transfer", str(hold.tenures[0].ending(self.world.now).error("a")))
 
+    def test_transfer_that_reveals_a_loss_fails_like_check(self):
+        hold, ticket = self.work("a"), Ticket()
+        self.world.set_all(self.world.failing(410, "lost"))
+        hold.transfer(hold.claims[0], hold.tenures[0], "c999", ticket, self.world.now)
+        self.assertIsInstance(self.finish(ticket).error, LeaseLostError)
+
     def test_transfer_of_one_lease_begins_the_grace_of_the_others(self):
         hold, waiter = self.work("a", "b", grace=10), self.start(wait=60)
         self.world.run(1)

@@ -16,7 +16,7 @@ const OWN_CLASSES: Partial<Record<ErrorCode, ErrorClass>> = {
   lost: "ended",
 };
 
-/** A call failed. It changed nothing, unless the class is `unknown`. */
+/** A call failed. It changed nothing, unless the class is `unknown` or the lease was lost meanwhile. */
 export class LeaseholdError extends Error {
   override name = "LeaseholdError";
   /** The stable code, such as `unreachable` or `denied`. */

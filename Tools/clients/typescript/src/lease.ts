@@ -1,4 +1,5 @@
 import type { ClaimOptions } from "./acquire.js";
+import { LeaseLostError } from "./errors.js";
 import { Lane } from "./lane.js";
 import { codeOf, endReason, silenceFor } from "./policy.js";
 import { readRecord, writeRecord } from "./records.js";
@@ -103,7 +104,7 @@ export class HeldLease implements Lease {
     const { name, claim, cluster, ttlMs } = this.#tenure.claim;
     const body = JSON.stringify({ name, claim, to: asClaimID(claimID) });
     this.#tenure.check();
-    const answer = await this.#scope.transfer(this.#tenure, () =>
+    const transfer = this.#scope.transfer(this.#tenure, () =>
       this.#requests.send({
         method: "POST",
         path: "transfer",
@@ -115,7 +116,12 @@ export class HeldLease implements Lease {
         parse: (response) => asBigInt(parseBody(response).token),
       }),
     );
-    return answer.value;
+    try {
+      return (await transfer).value;
+    } catch (error) {
+      const reason = endReason(error);
+      throw reason ? new LeaseLostError(name, reason) : error;
+    }
   };
 
   toJSON(): object {

@@ -202,7 +202,7 @@ export interface Lease {
   check(): void;
   /**
    * Writes the record, at most 16 KiB. Saves take turns, and still work in an orderly stop. In an outage, a save
-   * retries while the lease is valid, for one TTL at most.
+   * retries while the lease is valid, for one TTL at most. After a loss, the next holder may find either record.
    * @throws `LeaseLostError`; `version_mismatch` if another holder of a shared lease has saved first.
    */
   save(content: Data, options?: CallOptions): Promise<void>;

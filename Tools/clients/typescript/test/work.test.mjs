@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Client } from "../dist/index.js";
+import { Client, LeaseLostError } from "../dist/index.js";
 import { lead } from "../dist/lead.js";
 import { PartitionWorker } from "../dist/partition-worker.js";
 import { holdOne } from "../dist/scope.js";
@@ -118,7 +118,7 @@ test("hanging work is neither renewed nor released, and the loss policy acts onc
 const revokedAt = (path) => (attempt) => {
   if (attempt.path !== path) return healthy(attempt);
   const error = refusal(410, "lost", { reason: "revoked" });
-  return path === "release" ? error : { claims: [error] };
+  return path === "renew-batch" ? { claims: [error] } : error;
 };
 
 for (const [moment, reason, more, answer, provoke] of [
@@ -179,6 +179,19 @@ test("a save retries for one TTL", async () => {
   assert.deepEqual(outcome, {});
   await clock.advance(1);
   assert.equal(outcome.error.code, "unreachable");
+});
+
+test("each call that is in flight or waits for its turn at a loss fails with that loss", async () => {
+  const { clock, lease } = await startWork({}, (attempt) => (attempt.path === "acquire" ? healthy(attempt) : SILENT));
+  await clock.advance(2000);
+  const outcomes = [lease.save("1"), lease.update("1"), lease.reload()].map(observe);
+  await clock.advance(1000);
+  for (const { error } of outcomes) assert.ok(error instanceof LeaseLostError, String(error));
+});
+
+test("a transfer that reveals a loss fails like check", async () => {
+  const { lease } = await startWork({}, revokedAt("transfer"));
+  await assert.rejects(lease.transfer("c5"), { name: "LeaseLostError", reason: "revoked" });
 });
 
 test("claims and tokens are refused in place of each other", async () => {

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Sequence
 
 from . import calls
 from .activity import Activity
-from .claim import Claim, Options
+from .claim import Claim, Options, end_reason
 from .core import Core
 from .errors import HeldError, LeaseholdError, LeaseLostError
 from .messages import Changed, Completed, LossPolicyDue, Notice
@@ -123,7 +123,9 @@ class Hold(Activity):
         """Signals the work, and then passes a lease to a waiting claim."""
 
         def handle_result(result: Result, now: float) -> None:
-            self.core.effects.append(Completed(ticket, error=result.error))
+            reason = result.error and end_reason(result.error)
+            error = LeaseLostError(tenure.name, reason) if reason else result.error
+            self.core.effects.append(Completed(ticket, error=error))
             self.core.claims.end_transfer(claim, now)
 
         self.core.claims.begin_transfer(claim, tenure, now)

@@ -174,6 +174,7 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
             state = WorkState.HUNG if is_undisturbed and loss and loss.reason == "hung" else WorkState.INTERRUPTED
         hold.outcome = Outcome(state, loss, now - self._started_at)
         seconds = min(hold.options.timeout, min(tenure.valid_until for tenure in hold.tenures) - now)
+        seconds = max(seconds, cleanups.success_seconds(hold.claims[0], now))
         if is_stopped or loss or not (error is None or isinstance(error, Exception)):
             seconds = min(seconds, cleanups.PATIENCE)
         return max(_MIN_RELEASE_SECONDS, seconds)

@@ -112,7 +112,8 @@ class Client(BaseClient):
         """Calls a function under a lease, unless any process has done so with success for this occurrence.
 
         If the function raises an exception, is stopped or loses the lease, the call raises, and the next process runs
-        it. If a success cannot be recorded, the client logs a warning. `lease` explains the other arguments.
+        it. In an outage, the call keeps trying to record a success while the lease is valid, for 5 minutes at most. If
+        that fails, it logs a warning. `lease` explains the other arguments.
 
         once_per: Derives the occurrence from the calendar: "day", "week", "month", or seconds that divide a day.
         at: When the schedule fires: "22:00", "Sun 22:00" for a week, or "28 22:00" for a month. The occurrence is then

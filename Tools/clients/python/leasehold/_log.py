@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _thread
+import asyncio
 import collections
 import logging
 import select
@@ -14,6 +15,8 @@ from . import _system
 _MAX_MESSAGES = 1000
 #: After how many seconds a full pipe is checked again.
 _FULL_PIPE_SECONDS = 0.1
+#: How often a caller looks whether its message is written, and the seconds in between.
+_POLL_COUNT, _POLL_SECONDS = 50, 0.01
 
 logger = logging.getLogger("leasehold")
 
@@ -31,6 +34,24 @@ class BackgroundLog:
         self._messages.append((level, text, error))
         if not self._writing.locked():
             _system.start_thread(self._write)
+
+    def wait_until_written(self) -> None:
+        """Waits until all messages are written, but only briefly, because a handler may block."""
+        for _ in range(_POLL_COUNT):
+            if self._is_idle:
+                return
+            _system.Wakeup().sleep(_POLL_SECONDS)
+
+    async def wait_until_written_async(self) -> None:
+        """Like `wait_until_written`."""
+        for _ in range(_POLL_COUNT):
+            if self._is_idle:
+                return
+            await asyncio.sleep(_POLL_SECONDS)
+
+    @property
+    def _is_idle(self) -> bool:
+        return not self._messages and not self._writing.locked()
 
     def flush(self, deadline: float) -> None:
         """Waits until all messages are written, the deadline has passed, or no thread can write them.

@@ -11,9 +11,10 @@ from ._arguments import WrongFunctionError, check_awaitable, refuse_unfinished_r
 from ._blocks import LeaseBlock
 from ._callers import start_child
 from ._core.claim import Options
+from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.hold import Hold, WorkState
-from ._core.messages import PARSE_ERRORS
+from ._core.messages import PARSE_ERRORS, Completed
 from ._core.results import JobResult, parse_job_run
 from ._core.timers import STABLE_WORK, pause_after_failure
 from ._lease import AsyncLease, Lease
@@ -156,6 +157,10 @@ class JobCall:
                     raise self._stop_error()
         except LeaseholdError as error:
             return self._skipped(error)
+        finally:
+            if self._hold.has_unconfirmed_success:
+                self._session.clean_up(self._give_up_success)
+                self._session.runtime.log.wait_until_written()
         return self._ran(value)
 
     async def run_async(self, body: Callable[[AsyncLease], Awaitable[Result]]) -> JobResult[Result]:
@@ -167,10 +172,26 @@ class JobCall:
                     value = await await_work(body, lease, JOB)
             except LeaseholdError as error:
                 return self._skipped(error)
+            except asyncio.CancelledError:
+                await await_warning()
+                raise
+            await await_warning()
             return self._ran(value)
+
+        async def await_warning() -> None:
+            if self._hold.has_unconfirmed_success:
+                await self._session.clean_up_async(self._give_up_success)
+                await self._session.runtime.log.wait_until_written_async()
 
         block = _block_for(self._session, self._hold)
         return await _run_in_child(block, attempt(), self._hold.options.name)
+
+    def _give_up_success(self, core: Core, ticket: Any, now: float) -> None:
+        """Completes the ticket when the success is recorded after all, or the core has warned that it is not."""
+        if self._hold.has_given_up_success:
+            core.effects.append(Completed(ticket))
+        else:
+            core.cut_cleanup_short(self._hold, ticket, now)
 
     def _stop_error(self) -> LeaseholdError:
         return LeaseholdError("stopped", f"the job {self._hold.options.name} was stopped, so this run is no success")

@@ -12,6 +12,7 @@ import weakref
 from unittest import mock
 
 from leasehold import FOREVER, AsyncClient, LeaseholdError, LeaseLostError, _blocks, _exit, _runtime, _work
+from leasehold._core import cleanups
 from leasehold._core.claim import Caller, WorkOptions
 from leasehold._core.group import Group
 from leasehold._core.hold import Hold
@@ -120,6 +121,56 @@ class SupervisionTests(WorldTest):
             (member,) = self.world.cluster.live("g/workers")
             self.assertEqual(member.value, "3")
             member.reason = "revoked"
+
+
+class SuccessTests(WorldTest):
+    def succeed_in_outage(self, ttl):
+        """Returns the ticket of the block's end."""
+        self.job, ticket = Hold(["a"], options_for("", ttl=ttl)), Ticket()
+        self.finish(self.begin(self.job))
+        self.world.set_all(self.world.refusing)
+        self.began, claim = self.world.now, self.job.claims[0]
+        claim.is_job_complete = True
+        claim.tenure.finish(self.began)
+        self.world.core.end(self.job, cleanups.success_seconds(claim, self.began), ticket, self.began)
+        return ticket
+
+    def test_success_is_retried_under_one_id_while_the_lease_is_valid(self):
+        ticket = self.succeed_in_outage(ttl=200)
+        self.world.run(190)
+        self.world.set_all(self.world.healthy)
+        self.finish(ticket, 2)
+        self.assertFalse(self.job.has_unconfirmed_success)
+        self.assertEqual(len({attempt.fields["Leasehold-Request"] for attempt in self.sent("release")}), 1)
+        self.assertEqual([(at, "still trying" in text) for at, text in self.world.warnings], [(self.began + 5, True)])
+
+    def test_success_is_given_up_after_five_minutes_with_one_warning(self):
+        self.assertEqual(self.finish(self.succeed_in_outage(ttl=3600), 400).time, self.began + 300)
+        self.world.run(60)
+        self.assertEqual([at for at, text in self.world.warnings if "may run again" in text], [self.began + 300])
+
+    def test_exit_waits_a_second_for_the_success_and_its_warning(self):
+        ticket, exited = self.succeed_in_outage(ttl=60), Ticket()
+        self.world.run(2)
+        self.world.core.handle_exit(Caller(), exited, self.world.now)
+        times = self.finish(exited).time, ticket.time, *(at for at, _ in self.world.warnings)
+        self.assertEqual(times, (self.began + 3,) * 3)
+
+    def test_cancelled_caller_gets_the_warning(self):
+        self.succeed_in_outage(ttl=60)
+        self.world.run(2)
+        ticket = Ticket()
+        self.world.core.cut_cleanup_short(self.job, ticket, self.world.now)
+        self.assertEqual(self.finish(ticket).time, self.began + 2)
+        self.world.run(60)
+        self.assertEqual([at for at, _ in self.world.warnings], [self.began + 2])
+
+
+class SuccessWarningTests(ClientTest):
+    def test_job_logs_an_unconfirmed_success_before_it_returns(self):
+        with self.assertLogs("leasehold") as logs:
+            self.client.run_job("a", lambda lease: self.cluster.revoke("a", lease.claim_id), once_for="x")
+            self.assertIn("may run again", "".join(logs.output))
 
 
 class WorkTests(ClientTest):

@@ -46,6 +46,11 @@ class Activity:
         """Whether it has work that runs, and does not hang."""
         return False
 
+    @property
+    def has_unconfirmed_success(self) -> bool:
+        """Whether it is a job that has succeeded, and the cluster has not confirmed that. Any thread can read it."""
+        return any(claim.has_succeeded and not claim.is_success_recorded for claim in self.claims)
+
     def start(self, ticket: Any, now: float) -> None:
         """Begins. The ticket is completed when the caller can go on, and at the latest by `end`."""
         raise NotImplementedError
@@ -66,6 +71,9 @@ class Activity:
 
     def handle_revealed_loss(self, error: LeaseLostError, now: float) -> None:
         """Handles a loss that a release has revealed while the caller waits for it."""
+
+    def handle_cleanup_end(self, now: float) -> None:
+        """Called when the cleanup has ended, and when its caller stops waiting for it."""
 
     def handle_exit(self, now: float) -> None:
         """Prepares for the end of the process."""

@@ -146,6 +146,10 @@ class Claim:
     revealed_loss: str | None = None
     #: Whether the work of a job has returned by itself. The caller sets it before it ends the tenure.
     is_job_complete: bool = False
+    #: Whether the cluster has confirmed the release that records the success.
+    is_success_recorded: bool = False
+    #: Why that release has failed.
+    success_error: LeaseholdError | None = None
 
     @property
     def has_succeeded(self) -> bool:

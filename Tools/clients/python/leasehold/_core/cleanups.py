@@ -14,6 +14,13 @@ from .requests import MAX_SILENCE, Request, RequestTable, Result
 PATIENCE = 1.0
 #: The range of seconds for which a release or cancel is retried. Its claim expires without it.
 _CLEANUP_SECONDS = (10.0, 60.0)
+#: The most seconds for which the validity of a lease extends the release that records a success.
+_MAX_SUCCESS_SECONDS = 300.0
+
+
+def success_seconds(claim: Claim, now: float) -> float:
+    """Returns for how long to keep trying to record the success of a job (rule 31). Zero for other claims."""
+    return min(claim.tenure.valid_until - now, _MAX_SUCCESS_SECONDS) if claim.tenure and claim.has_succeeded else 0.0
 
 
 class Cleanups:
@@ -61,11 +68,9 @@ class Cleanups:
             if acquire is not None:
                 # With an earlier release of the number, the cluster could forget the acquire before the cancel.
                 self._requests.release_number(acquire)
-            if "succeeded" in body and not self._is_released(request, result):
-                cause = result.error or "its lease had ended"
-                self._effects.append(
-                    Notice(f"the job {body['name']} may run again: its success is not confirmed: {cause}")
-                )
+            if claim is not None and "succeeded" in body:
+                claim.is_success_recorded = self._is_released(request, result)
+                claim.success_error = result.error
             elif result.error is not None and end_reason(result.error) is None:
                 self._effects.append(
                     Notice(f"the claim on {body['name']} may stay until its TTL has passed: {result.error}")
@@ -77,12 +82,13 @@ class Cleanups:
                 claim.cleanup, claim.close_tickets = None, []
 
         shortest, longest = _CLEANUP_SECONDS
+        seconds = max(min(longest, max(shortest, 2 * ttl)), success_seconds(claim, now) if claim else 0.0)
         request = self._requests.submit(
             Request(
                 "POST",
                 path,
                 encode_json(body),
-                now + min(longest, max(shortest, 2 * ttl)),
+                now + seconds,
                 handle_result,
                 is_change=True,
                 is_repeatable=True,

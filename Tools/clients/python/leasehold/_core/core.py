@@ -32,7 +32,9 @@ class Core(Tables):
         self._activities: dict[Activity, None] = {}
         #: The tickets that wait for cleanups, and until when.
         self._cleanup_waits: Timers[Any] = Timers()
-        #: Those of them that wait for all cleanups.
+        #: The activities whose end those tickets wait for.
+        self._ending_activities: dict[Any, Activity] = {}
+        #: The tickets that wait for all cleanups.
         self._flushes: list[Any] = []
         #: The tickets of `close`, and the work for which each waits.
         self._closes: dict[Any, list[Activity]] = {}
@@ -74,9 +76,9 @@ class Core(Tables):
                 function(now)
             self.requests.handle_timers(now)
             self._continue_closes(now)
-            self.effects.extend(map(Completed, self._cleanup_waits.take_due(now)))
+            self._complete_cleanup_waits(self._cleanup_waits.take_due(now), now)
             while self._flushes and not self.claims.cleanups.count:
-                self._end_cleanup_wait(self._flushes.pop())
+                self._end_cleanup_wait(self._flushes.pop(), now)
             if not self._continue_activities(now):
                 return
 
@@ -136,8 +138,14 @@ class Core(Tables):
                 activity.handle_revealed_loss(LeaseLostError(name, revealed_loss), now)
             remaining -= 1
             if remaining == 0:
-                self._end_cleanup_wait(ticket)
+                activity.handle_cleanup_end(now)
+                self._end_cleanup_wait(ticket, now)
 
+        if activity.interruption is not None:
+            # The stop may have arrived after the caller has chosen the time.
+            seconds = min(seconds, cleanups.PATIENCE)
+        if ticket is not None and remaining:
+            self._ending_activities[ticket] = activity
         if ticket is not None:
             self._cleanup_waits.set(ticket, now + seconds if remaining else now)
         for claim in activity.claims[:remaining]:
@@ -147,6 +155,11 @@ class Core(Tables):
         """Completes the ticket when all cleanups have ended or have had their time."""
         self._cleanup_waits.set(ticket, max(now, self.claims.cleanups.awaited_until))
         self._flushes = [*(waiting for waiting in self._flushes if waiting in self._cleanup_waits), ticket]
+
+    def cut_cleanup_short(self, activity: Activity, ticket: Any, now: float) -> None:
+        """Like `flush`, for a caller that was cancelled while it waited for the end of its activity."""
+        self._ending_activities[ticket] = activity
+        self.flush(ticket, now)
 
     def close(self, caller: Caller, ticket: Any, now: float) -> None:
         """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end.
@@ -169,6 +182,9 @@ class Core(Tables):
     def _await_work(self, caller: Caller, ticket: Any, now: float) -> None:
         for waiting, until in self._cleanup_waits:
             self._cleanup_waits.set(waiting, min(until, now + cleanups.PATIENCE))
+        if any(activity.has_unconfirmed_success for activity in self._ending_activities.values()):
+            # The process must not end before the success is recorded, or the warning is logged.
+            self.claims.cleanups.awaited_until = now + cleanups.PATIENCE
         own = [
             one for one in self._activities if one.caller.needs & caller.blocks or one.caller.mark in caller.enclosing
         ]
@@ -183,7 +199,14 @@ class Core(Tables):
             activity.interruption, activity.has_ended = LeaseholdError(error.code, error.message), True
         return self.claims.abandon(error.code, now), [Changed(activity) for activity in self._activities]
 
-    def _end_cleanup_wait(self, ticket: Any) -> None:
+    def _end_cleanup_wait(self, ticket: Any, now: float) -> None:
         if ticket in self._cleanup_waits:
             self._cleanup_waits.discard(ticket)
-            self.effects.append(Completed(ticket))
+            self._complete_cleanup_waits([ticket], now)
+
+    def _complete_cleanup_waits(self, tickets: Sequence[Any], now: float) -> None:
+        # All warnings come first, because any of the callers may end the process.
+        for ticket in tickets:
+            if activity := self._ending_activities.pop(ticket, None):
+                activity.handle_cleanup_end(now)
+        self.effects.extend(map(Completed, tickets))

@@ -22,6 +22,8 @@ _HOLDER_READ_TIMEOUT = 1.0
 _STOP_TIMEOUT = 10.0
 #: After how many seconds work hangs that was interrupted at the end of its grace.
 _RETURN_TIMEOUT = 1.0
+#: After how many seconds the client warns that it is still trying to record the success of a job.
+_SLOW_SUCCESS_SECONDS = 5.0
 
 
 class WorkState(enum.Enum):
@@ -75,6 +77,8 @@ class Hold(Activity):
         self.outcome = Outcome()
         #: The first loss that the core has noticed. Any thread can read it.
         self.loss: LeaseLostError | None = None
+        #: Whether the core has warned that the job may run again.
+        self.has_given_up_success = False
         self.names = sorted(set(names), key=str.encode)
         self._pause = pause
         self._is_stopping = self._is_overdue = self._is_exiting = False
@@ -100,6 +104,25 @@ class Hold(Activity):
             self.core.timers.discard(timer)
         if self._ticket is not None:
             self._fail(LeaseholdError("stopped", f"the wait for {self.names[0]} was given up"), now)
+        if self.has_unconfirmed_success:
+            self.core.timers.set(self._warn_of_slow_success, now + _SLOW_SUCCESS_SECONDS)
+
+    def handle_cleanup_end(self, now: float) -> None:
+        self.core.timers.discard(self._warn_of_slow_success)
+        if self.has_given_up_success or not self.has_unconfirmed_success:
+            return
+        claim = self.claims[0]
+        cause: object = claim.success_error or "its lease had ended"
+        if claim.cleanup is not None:
+            cause = self.core.requests.error_of(claim.cleanup) or "the cluster has not answered"
+        self.core.effects.append(
+            Notice(f"the job {self.names[0]} may run again: its success is not confirmed: {cause}")
+        )
+        self.has_given_up_success = True
+
+    def _warn_of_slow_success(self, now: float) -> None:
+        text = f"the job {self.names[0]} has succeeded, and the client is still trying to record that"
+        self.core.effects.append(Notice(text))
 
     def interrupt(self, error: LeaseholdError, now: float) -> None:
         super().interrupt(error, now)

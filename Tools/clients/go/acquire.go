@@ -373,7 +373,7 @@ func (a *acquisition) leaveQueue() {
 		// The release of an unused grant would count as a failed attempt.
 		a.cleanup = a.client.cancelAcquire(a.accepted, a.name, 0, a.TTL)
 	} else if a.claimID != 0 {
-		a.cleanup = a.client.release(a.claim(), a.cluster, a.TTL, false)
+		a.cleanup = a.client.release(a.claim(), a.cluster, a.TTL, false, 0)
 	}
 	a.forgetClaim()
 }

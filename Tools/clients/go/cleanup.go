@@ -12,6 +12,10 @@ const (
 	cleanupGrace = time.Second
 	// The range of times for which the client retries a release or a cancel in the background.
 	minCleanupTimeout, maxCleanupTimeout = 10 * time.Second, time.Minute
+	// maxSuccessTimeout limits how far the validity of a lease extends the release that records the success of a job.
+	maxSuccessTimeout = 5 * time.Minute
+	// slowSuccessDelay is the time after which the client warns that it is still trying to record a success.
+	slowSuccessDelay = 5 * time.Second
 )
 
 // A cleanup is a release or a cancel that runs in the background.
@@ -30,7 +34,7 @@ type cleanup struct {
 func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish func(*cleanup, error)) *cleanup {
 	r.isChange, r.isRepeatable, r.slots, r.silence = true, true, c.cleanupSlots, silenceFor(ttl)
 	r.allowsEarlyAttempt = true
-	r.timeout = max(minCleanupTimeout, 2*min(ttl, maxCleanupTimeout/2))
+	r.timeout = max(r.timeout, minCleanupTimeout, 2*min(ttl, maxCleanupTimeout/2))
 	u := &cleanup{done: make(chan struct{}), settled: make(chan struct{})}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,8 +63,8 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 	return u
 }
 
-// release ends a claim that holds or waits.
-func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, completesJob bool) *cleanup {
+// release ends a claim that holds or waits. It keeps trying for at least minTimeout.
+func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, completesJob bool, minTimeout time.Duration) *cleanup {
 	type resultJSON struct {
 		claimJSON
 		Released bool   `json:"released"`
@@ -74,6 +78,7 @@ func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, com
 		}{claim, completesJob}),
 		parse:       decodeInto(&result, func(result *resultJSON) bool { return result.claimJSON == claim }),
 		onlyCluster: cluster,
+		timeout:     minTimeout,
 	}
 	return c.startCleanup(r, claim.Name, ttl, func(u *cleanup, err error) {
 		if u.reason = endReason(err); err == nil && !result.Released {

@@ -109,7 +109,11 @@ type JobRun struct {
 //
 // A run succeeds if work returns nil before it was asked to stop. Otherwise RunJob fails, and a waiting call runs next.
 // The default wait is one period, or one day with OnceFor. After job.MaxAttempts, RunJob fails with
-// [ErrAttemptsExhausted]. If the cluster does not confirm a success, RunJob logs a warning, and the job may run again.
+// [ErrAttemptsExhausted].
+//
+// In an outage, RunJob keeps trying to record a success while the lease is valid, for 5 minutes at most. The end of ctx
+// and [Client.Close] end that wait. If the cluster has not confirmed the success, RunJob logs a warning, and the job
+// may run again.
 func (c *Client) RunJob(ctx context.Context, name string, job Job, options JobOptions, work func(context.Context, Lease) error) (JobResult, error) {
 	spec, err := newClaimSpec(Options{
 		TTL: options.TTL, Wait: cmp.Or(options.Wait, job.OncePer.length(), day), Value: options.Value, LockDelay: options.LockDelay,
@@ -131,6 +135,18 @@ func (c *Client) RunJob(ctx context.Context, name string, job Job, options JobOp
 		result.SkippedBy, err = err.(*Error).doneBy, nil
 	}
 	return result, err
+}
+
+// awaitSuccess waits for the release that records the success of a job.
+func (c *Client) awaitSuccess(ctx context.Context, name string, release *cleanup, deadline time.Time) {
+	slow := time.AfterFunc(slowSuccessDelay, func() {
+		c.log.warn("a job has succeeded, and the client is still trying to record that", "name", name)
+	})
+	isRecorded := release.wait(ctx, deadline) && release.isAnswered && release.reason == ""
+	slow.Stop()
+	if !isRecorded {
+		c.log.warnAndWait("the success of a job was not confirmed, so it may run again", "name", name)
+	}
 }
 
 type jobJSON struct {

@@ -12,15 +12,23 @@ const (
 	logQueueLength = 256
 	// logFlushTimeout is how long Close waits for the log handler.
 	logFlushTimeout = 100 * time.Millisecond
+	// logWriteTimeout is how long a call waits for a warning that must precede its return.
+	logWriteTimeout = 500 * time.Millisecond
 	// A standby logs another error after minStandbyLogGap, and the same one again after maxStandbyLogGap.
 	minStandbyLogGap, maxStandbyLogGap = 10 * time.Second, time.Minute
 	// The limits of the warnings that nodes send.
 	relayInterval, maxRelayedBytes = time.Hour, 500
 )
 
+type logEntry struct {
+	slog.Record
+	// written, if set, is closed when the handler has returned.
+	written chan struct{}
+}
+
 // A logQueue calls the log handler on a goroutine of its own, so that a slow handler delays nothing else.
 type logQueue struct {
-	records chan slog.Record
+	records chan logEntry
 	dropped atomic.Int64
 	done    chan struct{}
 	// nextRelayAt is the instant from which a warning of a node is logged again.
@@ -29,7 +37,7 @@ type logQueue struct {
 
 // startLogQueue writes records until ctx has ended and the queue is empty. Without a logger, it uses the default one.
 func startLogQueue(ctx context.Context, logger *slog.Logger) *logQueue {
-	q := &logQueue{records: make(chan slog.Record, logQueueLength), done: make(chan struct{})}
+	q := &logQueue{records: make(chan logEntry, logQueueLength), done: make(chan struct{})}
 	go func() {
 		defer close(q.done)
 		for ctx.Err() == nil || len(q.records) > 0 {
@@ -38,7 +46,10 @@ func startLogQueue(ctx context.Context, logger *slog.Logger) *logQueue {
 				if count := q.dropped.Swap(0); count > 0 {
 					record.Add("dropped_messages", count)
 				}
-				writeRecord(logger, record)
+				writeRecord(logger, record.Record)
+				if record.written != nil {
+					close(record.written)
+				}
 			case <-ctx.Done():
 			}
 		}
@@ -58,11 +69,23 @@ func writeRecord(logger *slog.Logger, record slog.Record) {
 }
 
 // warn never blocks. It drops the message if the queue is full.
-func (q *logQueue) warn(message string, args ...any) {
+func (q *logQueue) warn(message string, args ...any) { q.enqueue(nil, message, args) }
+
+// warnAndWait also waits briefly for the handler, because the process may exit as soon as the call returns.
+func (q *logQueue) warnAndWait(message string, args ...any) {
+	written := make(chan struct{})
+	q.enqueue(written, message, args)
+	select {
+	case <-written:
+	case <-time.After(logWriteTimeout):
+	}
+}
+
+func (q *logQueue) enqueue(written chan struct{}, message string, args []any) {
 	record := slog.NewRecord(time.Now(), slog.LevelWarn, "leasehold: "+message, 0)
 	record.Add(args...)
 	select {
-	case q.records <- record:
+	case q.records <- logEntry{record, written}:
 	default:
 		q.dropped.Add(1)
 	}

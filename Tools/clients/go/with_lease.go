@@ -186,19 +186,25 @@ func (c *Client) runTenure(ctx context.Context, names []string, spec *claimSpec,
 
 // releaseAll signals the work, ends the leases together, and returns the first loss. If the leases were used, it
 // applies the loss policy, and waits up to the timeout of a request for the releases of those that are still valid.
+// For the success of a job, it waits while the lease is valid (rule 31).
 func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool) (loss *Error) {
 	c, patience := s.client, s.client.config.RequestTimeout
+	var successTimeout time.Duration
 	for _, lease := range s.leases {
 		patience = min(patience, lease.ValidFor())
+		successTimeout = min(maxSuccessTimeout, lease.ValidFor())
 		loss = cmp.Or(loss, lease.end("released", false))
 	}
 	// This reaches the goroutines that the work has left behind.
 	s.interrupt(nil)
 	completesJob = completesJob && loss == nil
+	if !completesJob {
+		successTimeout = 0
+	}
 	var deadline time.Time
 	if wereUsed {
 		if s.spec.Capacity != Unlimited {
-			deadline = time.Now().Add(patience)
+			deadline = time.Now().Add(max(patience, successTimeout))
 		}
 		s.applyImmediatePolicy(loss)
 		defer func() { s.applyImmediatePolicy(loss) }() // A release can reveal a loss.
@@ -206,15 +212,16 @@ func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool
 	releases := make([]*cleanup, len(s.leases))
 	for i, lease := range s.leases {
 		lease.transferInFlight.Wait()
-		releases[i] = c.release(lease.claim, lease.cluster, lease.ttl, completesJob)
+		releases[i] = c.release(lease.claim, lease.cluster, lease.ttl, completesJob, successTimeout)
 	}
 	for i, lease := range s.leases {
 		release := releases[i]
-		switch isAnswered := release.wait(ctx, deadline) && release.isAnswered; {
-		case isAnswered && release.reason == "":
-		case completesJob:
-			c.log.warn("the success of a job was not confirmed, so it may run again", "name", lease.Name())
-		case isAnswered && loss == nil && endReason(lease.err()) == "released":
+		if completesJob {
+			c.awaitSuccess(ctx, lease.Name(), release, deadline)
+			continue
+		}
+		hadEnded := release.wait(ctx, deadline) && release.isAnswered && release.reason != ""
+		if hadEnded && loss == nil && endReason(lease.err()) == "released" {
 			// Only the release has revealed this loss. If the lease has expired during a slow release, the work was safe.
 			hasExpired := release.reason == "expired" || release.reason == "claim_unknown"
 			if !hasExpired || release.endedAt < lease.extend(0) {

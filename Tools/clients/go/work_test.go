@@ -227,6 +227,46 @@ func TestOnlyAnUndisturbedJobIsASuccess(t *testing.T) {
 	}
 }
 
+// succeedInOutage runs a job with a TTL of an hour, whose releases fail until the outage ends.
+func succeedInOutage(ctx context.Context, t *testing.T, c *Client, f *fakeCluster, outage time.Duration) {
+	f.setRule(func(r fakeRequest) *fakeReply {
+		switch {
+		case r.route == "acquire":
+			return &fakeReply{status: 200, body: strings.Replace(grant("x"), ": 15000", ": 3600000", 1)}
+		case r.route == "release" && r.at < outage:
+			return &noLeader
+		}
+		return nil
+	})
+	_, err := c.RunJob(ctx, "x", Job{OncePer: Day}, JobOptions{TTL: time.Hour}, noWork)
+	expectError(t, err, nil)
+}
+
+func TestSuccessIsRetriedUnderOneIDWhileTheLeaseIsValid(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		succeedInOutage(t.Context(), t, c, f, 90*time.Second)
+		releases := f.received("release")
+		last := releases[len(releases)-1]
+		expect(t, "has outlasted the outage", last.at >= 90*time.Second, true)
+		expect(t, "last ID", last.header.Get("Leasehold-Request"), releases[0].header.Get("Leasehold-Request"))
+		expect(t, "warnings", len(f.logged()), 1)
+		expect(t, "says that it is slow", strings.Contains(f.logged()[0], "still trying"), true)
+	})
+}
+
+func TestSuccessIsGivenUpWithAWarningAfterFiveMinutesOrAtACancellation(t *testing.T) {
+	for cancelledAt, want := range map[time.Duration]time.Duration{time.Hour: 5 * time.Minute, 20 * time.Second: 20 * time.Second} {
+		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+			succeedInOutage(endingAfter(t, cancelledAt), t, c, f, time.Hour)
+			// Unlike f.logged, this does not wait for the log.
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			expect(t, "has warned", strings.Contains(fmt.Sprint(f.warnings), "may run again"), true)
+			expect(t, "time", f.elapsed(), want)
+		})
+	}
+}
+
 func TestRefusedTransferIsNotDescribedAsDone(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("transfer", fakeReply{409, `{"error": "transfer_refused", "class": "final", "message": "no"}`, 0})

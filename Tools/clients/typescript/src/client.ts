@@ -175,7 +175,8 @@ export class ClusterClient {
 
   /**
    * Runs a scheduled job under a lease, unless a run of the same occurrence has succeeded. If the work fails, or is
-   * stopped or interrupted, the call rejects, and the next caller runs the job.
+   * stopped or interrupted, the call rejects, and the next caller runs the job. In an outage, the call keeps trying to
+   * record a success while the lease is valid, for 5 minutes at most. If that fails, it warns before it resolves.
    * @throws `attempts_exhausted`, and the errors of `withLease`.
    */
   async runJob<T>(name: string, options: JobOptions, work: (lease: Lease) => T): Promise<JobResult<Awaited<T>>> {

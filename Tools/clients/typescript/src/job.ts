@@ -1,11 +1,14 @@
 import type { JobKeys } from "./acquire.js";
 import { LeaseholdError } from "./errors.js";
 import { DAY_MS, lengthOf, occurrenceAt } from "./occurrence.js";
-import { type HoldOptions, withScope } from "./scope.js";
+import { type HoldOptions, type Scope, withScope } from "./scope.js";
 import type { Session } from "./session.js";
 import { checkInteger, isLabel } from "./settings.js";
 import type { JobOptions, JobResult, Lease } from "./types.js";
 import { formatDuration, parseJobRun } from "./wire.js";
+
+/** After this time, the client warns that it is still trying to record a success. */
+const SLOW_SUCCESS_MS = 5000;
 
 /** Checks the schedule of a job, and fixes its occurrence. */
 export function resolveSchedule(options: JobOptions, unixMs: number): { job: JobKeys; waitMs: number } {
@@ -46,14 +49,25 @@ export async function runJob<T>(
         scope.resultOf(outcome);
         throw scope.signals.stopping.reason;
       }
-      if (!(await scope.release("succeeded"))) {
-        const text = `the cluster has not confirmed the success of ${name} for ${occurrence}, so the job may run again`;
-        session.warn("success_not_recorded", name, text, scope.loss);
-      }
+      await recordSuccess(session, scope, name, occurrence);
       return { ran: true, occurrence, value: outcome.value };
     });
   } catch (error) {
     if (hasStarted || !(error instanceof LeaseholdError) || error.code !== "already_done") throw error;
     return { ran: false, occurrence, skippedBy: parseJobRun(error.details) };
   }
+}
+
+async function recordSuccess(session: Session, scope: Scope, name: string, occurrence: string): Promise<void> {
+  const cancelWarning = session.clock.at(session.clock.now() + SLOW_SUCCESS_MS, () => {
+    const text = `the job ${name} has succeeded, and the client is still trying to record that`;
+    session.warn("request_failed", name, text, undefined);
+  });
+  const isRecorded = await scope.release("succeeded");
+  cancelWarning();
+  if (isRecorded) return;
+  const text = `the cluster has not confirmed the success of ${name} for ${occurrence}, so the job may run again`;
+  session.warn("success_not_recorded", name, text, scope.loss);
+  // The process may exit as soon as the call returns.
+  await session.flushWarnings();
 }

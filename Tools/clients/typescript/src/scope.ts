@@ -2,18 +2,21 @@
 
 import { Acquisition, type ClaimOptions } from "./acquire.js";
 import type { Cancel } from "./clock.js";
+import type { LossReason } from "./codes.js";
 import { HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
 import { HeldLease } from "./lease.js";
 import { writeOrDrop } from "./log.js";
 import { backoff, codeOf, endsStandby, isOutage } from "./policy.js";
 import { CLEANUP_WAIT_MS, type Session } from "./session.js";
 import { doNothing, isAbortOf, onAbort, pause, waitFor } from "./signals.js";
-import { Tenure } from "./tenure.js";
+import { type Claim, Tenure } from "./tenure.js";
 import type { Lease, WorkOptions } from "./types.js";
 import { Watchdog } from "./watchdog.js";
 import { runWork, stopTimeout, WorkSignals } from "./work.js";
 
 const DEFAULT_WARNING_DELAY_MS = 10_000;
+/** How far the validity of a lease can extend the release that records the success of a job. */
+const MAX_SUCCESS_WAIT_MS = 300_000;
 /** The same as that of `leasehold run`. */
 const EXIT_STATUS_LOST = 79;
 
@@ -143,18 +146,23 @@ export class Scope {
 
   /**
    * Releases the leases, and returns whether the cluster has confirmed that. It waits only briefly, unless work has
-   * ended by itself (rule 12).
+   * ended by itself (rule 12). For the success of a job, it waits while the lease is valid (rule 31).
    */
   async release(use: Use = "used"): Promise<boolean> {
     const { clock, requests } = this.#session;
     this.#finish();
-    const releases = Promise.all(this.#tenures.map((tenure) => this.#releaseOne(tenure, use)));
+    let deadline = clock.now() + requests.timeoutMs;
+    if (use === "succeeded") {
+      const validUntil = Math.min(...this.#tenures.map((tenure) => tenure.validUntil));
+      deadline = Math.max(deadline, Math.min(validUntil, clock.now() + MAX_SUCCESS_WAIT_MS));
+    }
+    const releases = Promise.all(this.#tenures.map((tenure) => this.#releaseOne(tenure, use, deadline)));
     let isConfirmed: boolean | undefined;
     const done = Promise.all([releases, this.#acquisition?.cleanup]).then(([confirmations]) => {
       isConfirmed = confirmations.every(Boolean);
     });
     const isBrief = () => use === "unused" || this.loss || this.#cancellation.aborted;
-    if (!isBrief()) await waitFor(clock, done, clock.now() + requests.timeoutMs, this.#cancellation);
+    if (!isBrief()) await waitFor(clock, done, deadline, this.#cancellation);
     if (isConfirmed === undefined && isBrief()) await waitFor(clock, done, clock.now() + CLEANUP_WAIT_MS);
     return isConfirmed ?? false;
   }
@@ -166,12 +174,10 @@ export class Scope {
     await this.release("unused");
   }
 
-  async #releaseOne(tenure: Tenure, use: Use): Promise<boolean> {
+  async #releaseOne(tenure: Tenure, use: Use, deadline: number): Promise<boolean> {
     const transfer = this.#transfers.get(tenure);
     if (transfer && (await transfer)) return true;
-    const reason = await (use === "unused"
-      ? this.#session.releaseUnused(tenure.claim)
-      : this.#session.release(tenure.claim, use === "succeeded"));
+    const reason = await this.#sendRelease(tenure.claim, use, deadline);
     if (reason === "released") return true;
     // An expiry during a slow release takes nothing from the work.
     const isExpiry = reason === "expired" || reason === "claim_unknown";
@@ -183,6 +189,12 @@ export class Scope {
     // A job that has succeeded has its own warning.
     if (use !== "succeeded") this.#session.warn("lost", loss.leaseName, "", loss);
     return false;
+  }
+
+  #sendRelease(claim: Claim, use: Use, deadline: number): Promise<LossReason | undefined> {
+    if (use === "unused") return this.#session.releaseUnused(claim);
+    if (use === "succeeded") return this.#session.releaseWithSuccess(claim, deadline);
+    return this.#session.release(claim);
   }
 
   #isAbort(error: unknown): boolean {

@@ -74,6 +74,11 @@ export class Session {
     });
   }
 
+  /** Resolves when the handler has been called with all warnings so far. */
+  flushWarnings(): Promise<void> {
+    return new Promise((resolve) => setImmediate(() => resolve()));
+  }
+
   /** Returns a log with a bounded rate. */
   standbyLog(leaseName: string, context: string): StandbyLog {
     let last: { at: number; code: string | undefined } | undefined;
@@ -101,8 +106,13 @@ export class Session {
   }
 
   /** Releases a claim in the background. Resolves to the reason of its end, or to undefined after a failure. */
-  release(claim: Claim, hasSucceeded = false): Promise<LossReason | undefined> {
-    return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: hasSucceeded || undefined });
+  release(claim: Claim): Promise<LossReason | undefined> {
+    return this.#cleanUp("release", claim, { claim: claim.claim });
+  }
+
+  /** Like `release`, but records the success of a job, and keeps trying at least until a time. */
+  releaseWithSuccess(claim: Claim, until: number): Promise<LossReason | undefined> {
+    return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: true }, until);
   }
 
   /** Ends a claim whose work has not started. For a job, a release would count as a failed attempt (rule 31). */
@@ -125,7 +135,9 @@ export class Session {
     path: string,
     { name, cluster, ttlMs }: Omit<Claim, "claim">,
     keys: object,
+    earliestDeadline = -Infinity,
   ): Promise<LossReason | undefined> {
+    const timeoutMs = Math.max(this.requests.timeoutMs, Math.min(MAX_CLEANUP_MS, 2 * ttlMs));
     const cleanup = this.requests
       .send({
         method: "POST",
@@ -136,7 +148,7 @@ export class Session {
         lane: "cleanup",
         isBackground: true,
         cluster,
-        deadline: this.clock.now() + Math.max(this.requests.timeoutMs, Math.min(MAX_CLEANUP_MS, 2 * ttlMs)),
+        deadline: Math.max(earliestDeadline, this.clock.now() + timeoutMs),
         silenceMs: Math.min(CLEANUP_SILENCE_MS, silenceFor(ttlMs)),
         parse(response) {
           const body = parseBody(response);

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { runJob } from "../dist/job.js";
 import { lengthOf, occurrenceAt } from "../dist/occurrence.js";
-import { fakeSession, healthy, never, options, refusal } from "./fakes.mjs";
+import { fakeSession, grant, healthy, never, observe, options, refusal } from "./fakes.mjs";
 
 const jobOptions = { ...options, job: { occurrence: "2026-Q4" } };
 
@@ -107,4 +107,41 @@ test("a success that cannot be recorded is a warning", async () => {
   await clock.advance(0);
   assert.deepEqual(result, { ran: true, occurrence: "2026-Q4", value: "2026-Q4" });
   assert.deepEqual([sent[1].body.succeeded, warnings[0].kind], [true, "success_not_recorded"]);
+});
+
+/** Starts a job whose releases fail until the outage ends. Its value is the kinds of the warnings at its return. */
+function succeedInOutage(ttlMs, outageMs, signal = never) {
+  const run = fakeSession((attempt) => {
+    if (attempt.path === "acquire") return grant("a", ttlMs);
+    return attempt.at < outageMs ? refusal(503, "unreachable") : healthy(attempt);
+  });
+  const call = runJob(run.session, "a", { ...jobOptions, ttlMs }, signal, () => {});
+  return { ...run, outcome: observe(call.then(() => run.warnings.map(({ kind }) => kind))) };
+}
+
+test("a success is retried under one ID while the lease is valid", async () => {
+  const { clock, sent, warnings, outcome } = succeedInOutage(100_000, 90_000);
+  await clock.advance(91_000);
+  assert.deepEqual(outcome.value, ["request_failed"]);
+  assert.match(warnings[0].message, /still trying/);
+  assert.equal(new Set(sent.slice(1).map(({ headers }) => headers["Leasehold-Request"])).size, 1);
+});
+
+test("a success is given up after five minutes, with a warning before the call returns", async () => {
+  const { clock, outcome } = succeedInOutage(3_600_000, Infinity);
+  await clock.advance(299_999);
+  assert.deepEqual(outcome, {});
+  await clock.advance(1);
+  await clock.advance(0);
+  assert.ok(outcome.value.includes("success_not_recorded"));
+});
+
+test("a cancellation ends the wait for a success within a second", async () => {
+  const controller = new AbortController();
+  const { clock, outcome } = succeedInOutage(60_000, Infinity, controller.signal);
+  await clock.advance(2000);
+  controller.abort();
+  await clock.advance(1000);
+  await clock.advance(0);
+  assert.deepEqual(outcome.value, ["success_not_recorded"]);
 });

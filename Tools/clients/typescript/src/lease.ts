@@ -5,8 +5,8 @@ import { codeOf, endReason, silenceFor } from "./policy.js";
 import { readRecord, writeRecord } from "./records.js";
 import type { Requests } from "./requests.js";
 import type { Scope } from "./scope.js";
-import { checkOptions } from "./settings.js";
-import { ChildController } from "./signals.js";
+import { checkNumber, checkOptions } from "./settings.js";
+import { ChildController, pause } from "./signals.js";
 import type { Tenure } from "./tenure.js";
 import type { CallOptions, Data, Lease, LeaseRecord } from "./types.js";
 import { asBigInt, asClaimID, encodeContent, encodeValue, makeRecord, parseBody, toJSON } from "./wire.js";
@@ -57,6 +57,12 @@ export class HeldLease implements Lease {
   readonly check = (): void => {
     this.#scope.recordProgress();
     this.#tenure.check();
+  };
+
+  readonly sleep = async (ms: number): Promise<void> => {
+    await pause(this.#requests.clock, checkNumber("ms", ms, 0, Infinity), this.stopping);
+    this.#tenure.check();
+    this.signal.throwIfAborted();
   };
 
   readonly save = async (data: Data, options?: CallOptions): Promise<void> => {

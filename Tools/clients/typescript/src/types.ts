@@ -201,6 +201,11 @@ export interface Lease {
    */
   check(): void;
   /**
+   * Sleeps for a time, or until the work is asked to stop. It does not count as progress.
+   * @throws `LeaseLostError` as `check` does. The reason of `signal` after a stop without a `graceMs`.
+   */
+  sleep(ms: number): Promise<void>;
+  /**
    * Writes the record, at most 16 KiB. Saves take turns, and still work in an orderly stop. In an outage, a save
    * retries while the lease is valid, for one TTL at most. After a loss, the next holder may find either record.
    * @throws `LeaseLostError`; `version_mismatch` if another holder of a shared lease has saved first.

@@ -15,6 +15,15 @@ test("a fake lease saves in a stop, and not after a loss", async () => {
   assert.deepEqual([signal.reason.code, lease.isLost, lease.validForMs, lease.record.text], ["lost", true, 0, "12"]);
 });
 
+test("the sleep of a fake lease ends at a stop, and fails after a loss", async () => {
+  const lease = new FakeLease({ graceMs: 1000 });
+  const sleep = lease.sleep(60_000);
+  lease.stop();
+  await sleep;
+  lease.lose();
+  await assert.rejects(lease.sleep(60_000), LeaseLostError);
+});
+
 test("a stop interrupts a fake lease without a grace", () => {
   const lease = new FakeLease();
   assert.equal(lease.stopping.aborted, false);

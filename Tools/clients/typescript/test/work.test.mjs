@@ -85,6 +85,26 @@ test("the end of the validity in the second after the grace is a loss at once", 
   assert.deepEqual(losses, ["expired_locally"]);
 });
 
+test("a sleep ends after its time, at a stop and at a loss, and is no progress", async () => {
+  const stop = (run) => run.controller.abort();
+  const wait = (run) => run.clock.advance(500);
+  for (const [more, ms, provoke, expected] of [
+    [{}, 500, wait, "returned"],
+    [{ graceMs: 10_000 }, 60_000, stop, "returned"],
+    [{}, 60_000, stop, "AbortError"],
+    [{ progressTimeoutMs: 900 }, 60_000, wait, "LeaseLostError"],
+  ]) {
+    const run = await startWork(more);
+    if (more.progressTimeoutMs) await run.clock.advance(400);
+    const outcome = observe(run.lease.sleep(ms).then(() => "returned"));
+    await run.clock.advance(0);
+    assert.deepEqual(outcome, {});
+    await provoke(run);
+    await run.clock.advance(0);
+    assert.equal(outcome.value ?? outcome.error.name, expected);
+  }
+});
+
 test("a grace does not delay the cancellation of a wait", async () => {
   const { clock, controller, outcome } = await startWork({ graceMs: 10_000, waitMs: Infinity }, (attempt) =>
     attempt.path === "acquire" ? refusal(503, "not_ready") : healthy(attempt),

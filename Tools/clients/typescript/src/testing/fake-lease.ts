@@ -1,9 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { SystemClock } from "../clock.js";
 import type { LossReason } from "../codes.js";
 import { LeaseholdError, LeaseLostError } from "../errors.js";
 import { setImmediate } from "../real-time.js";
-import { checkOptions, DEFAULT_TTL_MS } from "../settings.js";
+import { checkNumber, checkOptions, DEFAULT_TTL_MS } from "../settings.js";
+import { pause } from "../signals.js";
 import type { AcquiredLease, CallOptions, Data, LeaseRecord, Partition } from "../types.js";
 import { asClaimID, encodeContent, encodeValue, makeRecord, toJSON } from "../wire.js";
 import { WorkSignals } from "../work.js";
@@ -24,7 +26,7 @@ export interface FakeLeaseOptions {
   graceMs?: number | undefined;
 }
 
-/** A lease or partition for unit tests: pass it to your work. It has no cluster and no timers. */
+/** A lease or partition for unit tests: pass it to your work. It has no cluster, and never expires. */
 export class FakeLease implements AcquiredLease, Partition {
   readonly name: string;
   readonly token: bigint;
@@ -76,6 +78,13 @@ export class FakeLease implements AcquiredLease, Partition {
 
   readonly check = (): void => {
     if (this.#end) throw this.#end;
+  };
+
+  /** Takes real time, unless `stop` or `lose` ends it. */
+  readonly sleep = async (ms: number): Promise<void> => {
+    await pause(new SystemClock(), checkNumber("ms", ms, 0, Infinity), this.stopping);
+    this.check();
+    this.signal.throwIfAborted();
   };
 
   readonly save = async (content: Data, options?: CallOptions): Promise<void> => {

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from harness.driver import TIMEOUT
+from harness.driver import HANG_MS, TIMEOUT
 from harness.fault_proxy import DROP, DROP_RESPONSE, Fault
 from harness.timing import wait_for
 
@@ -160,6 +160,16 @@ def test_rule15_save_gives_up_after_one_ttl(lab):
     save.error("outcome_unknown")
     assert 4 < save.duration < 9, f"the save has ended after {save.duration:.1f} s"
     tenure.check_held()
+
+
+def test_rule15_writes_in_flight_at_a_loss_fail_with_lost(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=TIMEOUT)
+    call = driver.hold(lab.name, ttl=6, cleanup_ms=HANG_MS)
+    call.started()
+    proxy.rule = lambda request: DROP if request.mentions("unanswered") or request.is_command("update") else None
+    writes = [call.send("save", content="unanswered"), call.send("update", value="unanswered")]
+    lab.line.value(None, "revoke", lab.name)
+    assert [write.error("lost")["reason"] for write in writes] == ["revoked", "revoked"]
 
 
 def test_rule15_delayed_update_does_not_undo_a_later_one(lab):

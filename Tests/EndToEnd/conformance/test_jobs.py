@@ -1,12 +1,13 @@
 """Rule 31: a scheduled run belongs to an occurrence."""
 
 import datetime
+import re
 import time
 import zoneinfo
 
 import pytest
 
-from harness.driver import TIMEOUT
+from harness.driver import HANG_MS, TIMEOUT
 from harness.fault_proxy import DROP
 from harness.timing import wait_for
 
@@ -94,6 +95,72 @@ def test_rule31_job_that_was_stopped_is_no_success(lab, keys):
     driver.terminate()
     check_runs(job(lab, lab.start()))
     call.error("cancelled")
+
+
+@pytest.mark.not_for("run", reason="it kills its command at the end of the grace")
+def test_rule31_job_that_returns_at_the_end_of_its_grace_is_no_success(lab):
+    driver = lab.start()
+    call = job(lab, driver, ttl_ms=600_000, grace_ms=200, finish_ms=HANG_MS)
+    call.started()
+    driver.terminate()
+    call.error("cancelled")
+    check_runs(job(lab, lab.start()))
+
+
+def succeed_in_outage(lab, ttl_ms):
+    """Returns a job whose client has begun to record its success, and the proxy that drops all its requests."""
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    call = job(lab, driver, ttl_ms=ttl_ms)
+    tenure = call.started()
+    proxy.rule = lambda request: DROP
+    call.send("finish")
+    wait_for(lambda: tenure.stopped_at and proxy.requests[-1].time > tenure.stopped_at, TIMEOUT, "the release")
+    return call, proxy
+
+
+def count_warnings(call, words):
+    return sum(words in message for message in call.driver.messages)
+
+
+def test_rule31_success_outlasts_an_outage_that_its_lease_survives(lab):
+    call, proxy = succeed_in_outage(lab, ttl_ms=600_000)
+    wait_for(lambda: call.done or count_warnings(call, "still trying"), TIMEOUT, "the warning of a long wait")
+    assert not call.done, "the success was given up while the lease was valid"
+    proxy.heal()
+    proxy.reset()
+    assert call.result()["ran"]
+    assert (count_warnings(call, "still trying"), count_warnings(call, "may run again")) == (1, 0)
+    check_skipped(job(lab, lab.start()), call)
+    if not lab.library.is_native:
+        releases = [request.data for request in proxy.requests if request.is_command("release")]
+        assert len({re.search(rb"(?i)leasehold-request: (\S+)", data)[1] for data in releases}) == 1, "request IDs"
+
+
+def test_rule31_success_that_cannot_be_recorded_is_logged_before_the_call_returns(lab):
+    call, _ = succeed_in_outage(lab, ttl_ms=6000)
+    call.ended()
+    assert count_warnings(call, "may run again") == 1, f"the call has returned without one warning: {call.driver.messages}"
+
+
+def check_wait_is_cut_short(call, began):
+    # The rule allows 2 s, and the rest is for a busy machine. The fault to catch takes 5 minutes.
+    seconds = call.ended()["time"] - began
+    assert seconds < 4, f"the wait for the cluster has gone on for {seconds:.1f} s"
+    assert count_warnings(call, "may run again") == 1, f"the call has returned without one warning: {call.driver.messages}"
+
+
+@pytest.mark.short
+def test_rule31_stop_ends_the_wait_for_a_success(lab):
+    call, _ = succeed_in_outage(lab, ttl_ms=600_000)
+    began = time.monotonic()
+    call.driver.terminate()
+    check_wait_is_cut_short(call, began)
+
+
+@pytest.mark.not_for("threads", reason="only closing the client cancels the call of another thread")
+def test_rule31_cancellation_ends_the_wait_for_a_success(lab):
+    call, _ = succeed_in_outage(lab, ttl_ms=600_000)
+    check_wait_is_cut_short(call, call.send("cancel").sent_at)
 
 
 def test_rule31_job_that_was_lost_is_no_success(lab):

@@ -59,6 +59,18 @@ def test_rule27_grace_applies_to_work_that_never_reads_stopping(lab):
     assert interruption["reason"] == "hung"
 
 
+@pytest.mark.short
+def test_rule27_sleep_ends_at_a_loss_and_at_an_orderly_stop(lab):
+    driver = lab.start()
+    idle = driver.lead(lab.name, ttl=600, grace_ms=HANG_MS, sleep_ms=HANG_MS, save_at_end="woken")
+    # A sleep is no progress.
+    hanging = driver.hold(f"{lab.name}/hanging", progress_timeout_ms=100, sleep_ms=HANG_MS)
+    assert hanging.error("lost")["reason"] == "hung"
+    assert not idle.started().stopped_at, "the sleep has ended without a cause"
+    driver.terminate()
+    assert (lab.record(), lab.end_reasons()) == ("woken", ["released"])
+
+
 def test_rule27_loss_gets_no_grace(lab):
     call = lab.start().hold(lab.name, ttl=6, grace_ms=HANG_MS, finish_ms=HANG_MS, steps=False, fail_at_end=True)
     tenure = call.started()
@@ -179,6 +191,42 @@ def test_rule29_lease_of_work_that_outlasts_its_grace_expires(lab):
     close.result()
     check_expiration(lab, call)
     assert tenure.interruption["time"] - close.sent_at > 0.95, "the work has not had its grace"
+
+
+@pytest.mark.short
+def test_rule29_work_that_returns_at_the_end_of_its_grace_has_not_hung(lab):
+    driver = lab.start()
+    call = driver.lead(lab.name, ttl=600, grace_ms=200, finish_ms=HANG_MS, on_loss="call", on_error="stop", save_at_end="late")
+    tenure = call.started()
+    driver.terminate()
+    assert tenure.interruption["reason"] == "hung", "the end of the grace has not interrupted the work"
+    assert not driver.messages and not call.handled_losses, f"the work counts as hung: {driver.messages}"
+    call.result()
+    assert (lab.record(), lab.end_reasons()) == (None, ["released"])
+
+
+def test_rule29_work_hangs_a_second_after_the_end_of_its_grace(lab):
+    driver = lab.start()
+    call = driver.hold(lab.name, grace_ms=500, finish_ms=HANG_MS, cleanup_ms=HANG_MS, on_loss="call")
+    call.started()
+    close = driver.send("close")
+    (loss,) = wait_for(lambda: call.handled_losses, TIMEOUT, "the call of the function")
+    assert loss["reason"] == "hung"
+    assert 1.45 < loss["time"] - close.sent_at < 6, f"the work has hung after {loss['time'] - close.sent_at:.1f} s"
+    call.check_unusable()
+    assert lab.lease()["holders"], "the lease of hanging work was released"
+
+
+def test_rule29_partition_that_returns_at_the_end_of_its_grace_is_not_declined(lab):
+    keys = {"name": lab.name, "count": 2, "ttl_ms": 600_000, "grace_ms": 200, "finish_ms": HANG_MS, "on_error": "stop"}
+    first = lab.start().send("partitions", **keys)
+    first.started(2)
+    (moved,) = lab.start().send("partitions", **keys).started().names
+    # A worker reports its declines once a second.
+    time.sleep(2.5)
+    assert not first.done and not first.driver.messages, f"the work counts as hung: {first.driver.messages}"
+    assert lab.end_reasons(moved) == ["released"]
+    assert not any(worker["value"] for worker in lab.lease(f"{lab.name}/workers")["holders"]), "the partition is declined"
 
 
 def test_rule29_work_without_a_grace_hangs_10_seconds_after_a_stop(lab):

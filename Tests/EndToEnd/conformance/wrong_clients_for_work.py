@@ -74,6 +74,12 @@ WRONG_CLIENTS_FOR_WORK = [
         [("_core/hold.py", 'lose(claim, "hung", now)', 'lose(claim, "hung", now); self._close_claims(now)')],
     ),
     WrongClient(
+        "rule29_reports_a_hang_at_the_end_of_the_grace",
+        "rule29_work_that_returns_at_the_end_of_its_grace_has_not_hung",
+        "the work counts as hung",
+        [("_core/hold.py", "self.core.timers.set(self._handle_overdue_work, now + _RETURN_TIMEOUT)", "self._handle_hang(now)")],
+    ),
+    WrongClient(
         "rule29_applies_the_loss_policy_at_once",
         "rule29_delayed_loss_policy_calls_its_function_only_for_work_that_has_not_returned",
         "the function was called early",
@@ -136,6 +142,18 @@ WRONG_CLIENTS_FOR_WORK = [
         "has ended before its work started",
         [("_blocks.py", "is_undisturbed and error is None", "error is None")],
         case="stopped",
+    ),
+    WrongClient(
+        "rule31_gives_up_a_success_at_the_timeout",
+        "rule31_success_outlasts_an_outage_that_its_lease_survives",
+        "the success was given up while the lease was valid",
+        [("_core/cleanups.py", "_MAX_SUCCESS_SECONDS = 300.0", "_MAX_SUCCESS_SECONDS = 0.0")],
+    ),
+    WrongClient(
+        "rule31_gives_up_a_success_silently",
+        "rule31_success_that_cannot_be_recorded_is_logged_before_the_call_returns",
+        "the call has returned without one warning",
+        [("_core/hold.py", "if self.has_given_up_success or not self.has_unconfirmed_success:", "if True:")],
     ),
     WrongClient(
         "rule31_ignores_the_zone",

@@ -121,6 +121,10 @@ class Work {
     });
     signal.addEventListener("abort", () => this.isChecking || this.interrupt("signal", signal.reason));
     if (command.fail_names?.includes(lease.name)) this.end("fail");
+    if (command.sleep_ms !== undefined) {
+      await lease.sleep(command.sleep_ms).catch(() => {});
+      this.end("stop");
+    }
     if (command.steps !== false) await this.step();
     const order = await this.ended;
     const wasStopped = !order || order === "stop";

@@ -83,6 +83,9 @@ class Call:
     async def work(self, held):
         work = Work(self, held)
         try:
+            if "sleep_ms" in self.command:
+                await work.lease.stopping.wait(self.command["sleep_ms"] / 1000)
+                return await self.clean_up(work)
             try:
                 await self.take_steps(work)
             except (asyncio.CancelledError, leasehold.LeaseLostError) as error:

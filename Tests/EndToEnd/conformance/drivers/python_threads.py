@@ -79,6 +79,9 @@ class Call(threading.Thread):
     def work(self, held):
         work = Work(self, held)
         try:
+            if "sleep_ms" in self.command:
+                work.lease.stopping.wait(self.command["sleep_ms"] / 1000)
+                return self.save_at_end(work)
             try:
                 by = take_steps(work)
             except leasehold.LeaseLostError:
@@ -87,12 +90,15 @@ class Call(threading.Thread):
                 work.report_interruption(by)
             if work.was_stopped:
                 time.sleep(work.cleanup_seconds)
-                if "save_at_end" in self.command:
-                    with contextlib.suppress(leasehold.LeaseholdError):
-                        work.lease.save(self.command["save_at_end"])
+                self.save_at_end(work)
         finally:
             work.report("stopped")
         return work.result()
+
+    def save_at_end(self, work):
+        if "save_at_end" in self.command:
+            with contextlib.suppress(leasehold.LeaseholdError):
+                work.lease.save(self.command["save_at_end"])
 
 
 def take_steps(work):

@@ -48,6 +48,7 @@ type command struct {
 	LossAfterMS       int      `json:"loss_after_ms"`
 	OnError           string   `json:"on_error"`
 	FinishMS          *int     `json:"finish_ms"`
+	SleepMS           *int     `json:"sleep_ms"`
 	FailAtEnd         bool     `json:"fail_at_end"`
 	FailNames         []string `json:"fail_names"`
 

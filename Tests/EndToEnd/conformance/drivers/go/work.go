@@ -79,6 +79,13 @@ func (c *command) work(ctx context.Context, leases []leasehold.Lease) error {
 	if slices.Contains(c.FailNames, leases[0].Name()) && !c.hasRecovered.Load() {
 		return errWorkFailed
 	}
+	if c.SleepMS != nil {
+		select {
+		case <-leases[0].Stopping():
+		case <-time.After(milliseconds(*c.SleepMS)):
+		}
+		return t.finish(ctx)
+	}
 	return t.loop(ctx, stopping)
 }
 

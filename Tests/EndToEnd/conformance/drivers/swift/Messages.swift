@@ -17,7 +17,7 @@ struct Command: Decodable {
         token: String?
     let names, command, failNames: [String]?
     let target, ttlMs, cleanupMs, ms, count, workers, maxAttempts: Int?
-    let graceMs, progressTimeoutMs, lossAfterMs, lockDelayMs, finishMs: Int?
+    let graceMs, progressTimeoutMs, lossAfterMs, lockDelayMs, finishMs, sleepMs: Int?
     let waitMs, capacity, oncePer: Amount?
     let steps, failAtEnd, force, contended, forget: Bool?
 

@@ -38,6 +38,10 @@ final class Work: Sendable {
         if command.failNames?.contains(leases[0].name) == true, !Self.recovered.withLock({ $0.contains(command.id) }) {
             throw DriverError(code: "work_failed")
         }
+        if let time = command.sleepMs {
+            try? await leases[0].sleep(for: .milliseconds(time))
+            return try await end()
+        }
         var isStalled = false
         var finishAt: Int?
         var offset = leases.first?.record?.contentString.flatMap { Int($0) } ?? 0

@@ -316,7 +316,7 @@ def test_leader_in_a_lifespan_hands_over_at_a_loss_and_at_sigterm_and_stops_duri
 
 
 def test_leader_in_a_lifespan_logs_its_failures_and_leads_again(site):
-    server = start_uvicorn(site, WEB_SERVER.replace("asyncio.sleep(1)", "asyncio.sleep(1 / 0)"))
+    server = start_uvicorn(site, WEB_SERVER.replace("stopping.wait(1)", "stopping.wait(1 / 0)"))
     wait_for_output(server, f"the work of {SCHEDULER} failed", 3)
     assert server.poll() is None
 

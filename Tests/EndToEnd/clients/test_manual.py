@@ -185,6 +185,27 @@ def test_work_waits_for_the_lock_and_releases_it(starters, line):
     assert not holders(line, "jobs/invoices")
 
 
+#: The pause after each invoice, and a pause that outlasts the test.
+LONG_PAUSES = {
+    "sh": ("sleep 0.1", "sleep 600"),
+    "swift": (".milliseconds(100)", ".seconds(600)"),
+    "python": ("wait(0.1)", "wait(600)"),
+    "go": ("100 * time.Millisecond", "600 * time.Second"),
+    "js": ("sleep(100)", "sleep(600_000)"),
+}
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("language", TABS.values())
+def test_sigterm_stops_the_work_and_releases_the_lock(language, stage, cluster, line, tmp_path):
+    source = examples("use/locks.md")["Hold a lock", language, 0].replace(*LONG_PAUSES[language])
+    work = Program(manual.build(language, source, tmp_path, stage.binary), stage, cluster)
+    work.wait_for("sending invoice 1")
+    work.process.terminate()
+    assert work.process.wait(TIMEOUT) != 0 and "sending invoice 2" not in work.output
+    assert [tenure["reason"] for tenure in line.value(None, "history", "jobs/invoices")] == ["released"]
+
+
 @pytest.mark.nightly
 @runs("use/locks.md", "Wait for a lock", "Lose a lock")
 def test_revocation_ends_the_command(starters, line):
@@ -315,6 +336,7 @@ def test_third_export_waits_for_a_free_place(start, line):
     for export in second, third:
         export.process.terminate()
         export.process.wait(TIMEOUT)
+    assert not holders(line, "exports")
 
 
 @runs("use/services.md", "Register a member", "Find the members")

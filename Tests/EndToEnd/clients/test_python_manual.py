@@ -44,7 +44,7 @@ def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
         command = [sys.executable, "-B", "-W", "error", "-c", EXAMPLES[example]]
         process = processes.start(command, stdout=out, stderr=err, env=environment(LEASEHOLD_ENDPOINTS=f"http://{address}"))
     wait_for(lambda: all(text in output.read_text() for text in OUTPUTS[example]), 30, f"the output {OUTPUTS[example]}")
-    if "SIGTERM" in EXAMPLES[example]:
+    if "client.lead(" in EXAMPLES[example]:
         process.terminate()
     assert (process.wait(timeout=30), errors.read_text()) == (0, ""), "exit status and errors"
     assert Caller(address).get(API + "leases")["leases"] == []

@@ -382,7 +382,7 @@ def test_libraries_connect_with_the_variables_of_their_readmes(machines, operato
         exports = "unset LEASEHOLD_ENDPOINTS LEASEHOLD_TLS\n" + exports.replace("/run/secrets/lease", "credential")
         program = operator.start(f"{exports}PYTHONPATH={PYTHON_CLIENT} exec {command} &>{log}")
         wait_for(lambda: "with token" in log.read_text(), 60, f"the lease of {language}", 0.2)
-        if "SIGTERM" in source:
+        if ".lead(" in source.lower():
             program.terminate()
         assert program.wait(60) == 0
 

@@ -461,3 +461,28 @@ def test_gunicorn_runs_one_scheduler_through_a_reload_a_deployment_and_a_loss(si
     # Only the job that lost its lease runs again.
     assert reminders() == [*sent, *range(sent[-1], int(site.record(name)) + 1)]
     assert site.holder(name) is None
+
+
+def test_schedulers_in_two_instances_run_each_firing_once(stage, tmp_path_factory):
+    def start_twice(language, source):
+        command = manual.build(language, source, tmp_path_factory.mktemp(language), stage.binary, packages.go_schedulers())
+        return [manual.Program(command, stage, cluster) for _ in range(2)]
+
+    def has_run_twice_and_skipped(instances):
+        output = "".join(instance.output for instance in instances)
+        return output.count("sending the digest") >= 2 and "already done by" in output
+
+    cluster = start_http(stage)
+    # The recipes run together, because each firing takes a minute.
+    recipes = [
+        start_twice("go", block(PAGE, "robfig/cron")),
+        start_twice("go", block(PAGE, "go-co-op/gocron")),
+        start_twice("js", block(PAGE, "setInterval")),
+    ]
+    wait_for(lambda: all(map(has_run_twice_and_skipped, recipes)), 200, "two firings of each scheduler", interval=1)
+    for instances in recipes:
+        for instance in instances:
+            instance.process.terminate()
+        occurrences = re.findall(r"sending the digest for (\S+)", "".join(instance.result() for instance in instances))
+        assert len(set(occurrences)) == len(occurrences), "a firing has run twice"
+    assert Caller(cluster.nodes[1].http_address).get(API + "leases")["leases"] == []

@@ -479,7 +479,7 @@ def test_example_functions_of_go_print_their_output(cluster):
 def test_examples_are_strict_typescript(tmp_path):
     shutil.copytree(libraries.node_modules(), tmp_path / "node_modules")
     sources = [examples(page)[tuple(key)] for page, *key in sorted(RUN_HERE) if key[1] == "js"]
-    sources.append(block("use/frameworks.md", "createServer"))
+    sources += [block("use/frameworks.md", "createServer"), block("use/frameworks.md", "setInterval")]
     for number, source in enumerate(sources):
         (tmp_path / f"example-{number}.mts").write_text(source)
     names = list(tmp_path.glob("*.mts"))

@@ -35,8 +35,13 @@ def run_tool(command, folder, **variables):
     return output
 
 
-def build(language, source, folder, binary):
-    """Makes a program in an empty folder. Returns its command."""
+def _go_requirement(module, folder):
+    major = re.search(r"/(v\d+)$", module)
+    return f"require {module} {major[1] if major else 'v0'}.0.0\nreplace {module} => {folder}\n"
+
+
+def build(language, source, folder, binary, go_modules=None):
+    """Makes a program in an empty folder. Returns its command. `go_modules` has the folder of each further module."""
     match language:
         case "sh":
             return ["bash", "-ec", source.strip()]
@@ -48,9 +53,9 @@ def build(language, source, folder, binary):
             return [packages.installed("languages") / "bin/node", folder / "example.mjs"]
         case "go":
             module = (LIBRARIES / "go/go.mod").read_text().split("module ")[1].split()[0]
-            (folder / "go.mod").write_text(
-                f"module example\ngo 1.23\nrequire {module} v0.0.0\nreplace {module} => {LIBRARIES}/go\n"
-            )
+            modules = {module: LIBRARIES / "go", **(go_modules or {})}
+            requirements = "".join(_go_requirement(*entry) for entry in modules.items())
+            (folder / "go.mod").write_text(f"module example\ngo 1.23\n{requirements}")
             (folder / "main.go").write_text(source)
             assert run_tool(["gofmt", "-d", "."], folder) == ""
             run_tool(["go", "build", "-buildvcs=false", "-ldflags=-s -w"], folder)

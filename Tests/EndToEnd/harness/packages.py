@@ -61,6 +61,14 @@ KUBERNETES = [f"kubernetes-{part}=1.34.3" for part in ("server", "node", "client
 KUBERNETES += ["kubernetes-helm=4.2.0", "etcd=3.4.16", "coredns=1.8.4"]
 #: Compilers and linters for the libraries in Go and TypeScript, from conda-forge.
 LANGUAGES = ["go-nocgo=1.26", "nodejs=20", "typescript=5.9.3", "biome=2.4.8"]
+#: Schedulers for Go and their dependency: each module, and the package of Debian that has its source.
+GO_SCHEDULERS = {
+    "github.com/robfig/cron/v3": "golang-github-robfig-cron-dev",
+    "github.com/go-co-op/gocron": "golang-github-go-co-op-gocron-dev",
+    "golang.org/x/sync": "golang-golang-x-sync-dev",
+}
+#: A script that unpacks packages of Debian in its working directory.
+_UNPACK = 'apt-get download -qq "$@"; for file in *.deb; do dpkg-deb -x "$file" .; done'
 
 
 def _description(packages):
@@ -124,8 +132,7 @@ def node_modules(package):
         plan = ["apt-get", "install", "--simulate", "--no-install-recommends", "-o", "Dir::State::status=/dev/null", package]
         names = re.findall(r"^Inst (jest|node-\S+|libjs-\S+) ", subprocess.check_output(plan, text=True), re.MULTILINE)
         with tempfile.TemporaryDirectory(dir=BUILD) as work:
-            unpack = 'apt-get download -qq "$@"; for file in *.deb; do dpkg-deb -x "$file" .; done'
-            subprocess.run(["sh", "-ec", unpack, "sh", *names], cwd=work, check=True)
+            subprocess.run(["sh", "-ec", _UNPACK, "sh", *names], cwd=work, check=True)
             # Only Debian's own Node.js searches a folder with the old name. Links between the packages still use it.
             os.rename(f"{work}/usr/share/nodejs", f"{work}/usr/share/node_modules")
             os.symlink("node_modules", f"{work}/usr/share/nodejs")
@@ -158,6 +165,29 @@ def install_languages():
     install_programs("languages", LANGUAGES, "Go and TypeScript")
 
 
+def install_go_schedulers():
+    """Unpacks their sources in `.build/go-schedulers`. An installation would also put Debian's older Go into PATH."""
+    folder = BUILD / "go-schedulers"
+    if folder.exists() or not shutil.which("apt-get"):
+        return
+    if os.geteuid() == 0:
+        subprocess.run(["apt-get", "update", "-qq"], check=False)
+    with tempfile.TemporaryDirectory(dir=BUILD) as work:
+        subprocess.run(["sh", "-ec", _UNPACK, "sh", *GO_SCHEDULERS.values()], cwd=work, check=True)
+        for module in GO_SCHEDULERS:
+            # The original files also require the modules of their own tests.
+            description = pathlib.Path(work, "usr/share/gocode/src", module.removesuffix("/v3"), "go.mod")
+            description.write_text(f"module {module}\ngo 1.19\n")
+        os.rename(f"{work}/usr/share/gocode/src", folder)
+
+
+def go_schedulers():
+    """Returns the folder of each module of `GO_SCHEDULERS`. It downloads nothing."""
+    folder = BUILD / "go-schedulers"
+    assert folder.exists(), "the schedulers for Go are missing: run Tests/EndToEnd/install --nightly"
+    return {module: folder / module.removesuffix("/v3") for module in GO_SCHEDULERS}
+
+
 def install_node_types():
     """Copies `@types/node` from Debian's own package of Node.js to `.build/node-types`. It installs nothing else."""
     folder = BUILD / "node-types"
@@ -186,3 +216,4 @@ if __name__ == "__main__":
     install_node_types()
     if "--nightly" in sys.argv:
         install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")
+        install_go_schedulers()

@@ -13,6 +13,9 @@ from harness.timing import wait_for
 
 pytestmark = pytest.mark.for_run
 
+#: The warning of a client that has given up recording a success.
+GAVE_UP = "may run (it )?again"
+
 
 def job(lab, driver, ttl_ms=60_000, **keys):
     occurrence = {} if "once_per" in keys else {"once_for": "2026-Q4"}
@@ -118,8 +121,8 @@ def succeed_in_outage(lab, ttl_ms):
     return call, proxy
 
 
-def count_warnings(call, words):
-    return sum(words in message for message in call.driver.messages)
+def count_warnings(call, pattern):
+    return sum(bool(re.search(pattern, message)) for message in call.driver.messages)
 
 
 def test_rule31_success_outlasts_an_outage_that_its_lease_survives(lab):
@@ -129,7 +132,7 @@ def test_rule31_success_outlasts_an_outage_that_its_lease_survives(lab):
     proxy.heal()
     proxy.reset()
     assert call.result()["ran"]
-    assert (count_warnings(call, "still trying"), count_warnings(call, "may run again")) == (1, 0)
+    assert (count_warnings(call, "still trying"), count_warnings(call, GAVE_UP)) == (1, 0)
     check_skipped(job(lab, lab.start()), call)
     if not lab.library.is_native:
         releases = [request.data for request in proxy.requests if request.is_command("release")]
@@ -139,14 +142,14 @@ def test_rule31_success_outlasts_an_outage_that_its_lease_survives(lab):
 def test_rule31_success_that_cannot_be_recorded_is_logged_before_the_call_returns(lab):
     call, _ = succeed_in_outage(lab, ttl_ms=6000)
     call.ended()
-    assert count_warnings(call, "may run again") == 1, f"the call has returned without one warning: {call.driver.messages}"
+    assert count_warnings(call, GAVE_UP) == 1, f"the call has returned without one warning: {call.driver.messages}"
 
 
 def check_wait_is_cut_short(call, began):
     # The rule allows 2 s, and the rest is for a busy machine. The fault to catch takes 5 minutes.
     seconds = call.ended()["time"] - began
     assert seconds < 4, f"the wait for the cluster has gone on for {seconds:.1f} s"
-    assert count_warnings(call, "may run again") == 1, f"the call has returned without one warning: {call.driver.messages}"
+    assert count_warnings(call, GAVE_UP) == 1, f"the call has returned without one warning: {call.driver.messages}"
 
 
 @pytest.mark.short

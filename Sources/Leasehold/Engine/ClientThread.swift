@@ -82,6 +82,21 @@ final class ClientThread: Sendable {
         return try call.answer.get()
     }
 
+    /// Performs a write under a lease for the application. If the lease is lost meanwhile, abandons the write and throws
+    /// ``LeaseLostError``.
+    /// - Parameter onCancel: Handles the cancellation of the calling task.
+    func perform<Request: CallRequest>(
+        _ call: TypedCall<Request>, whileUsable tenure: SharedTenure, onCancel: @Sendable () -> Void
+    ) async throws -> Request.Answer {
+        let watching = Task {
+            if await tenure.waitForEndOfUse() { enqueue(.abandon(call)) }
+        }
+        defer { watching.cancel() }
+        do throws(LeaseholdError) { return try await perform(call, onCancel: onCancel) } catch {
+            throw tenure.loss ?? error.forCaller
+        }
+    }
+
     /// Queues a command, and waits for its result.
     ///
     /// The task stays on its actor until the command is queued, so the commands of an actor keep the order of its calls.

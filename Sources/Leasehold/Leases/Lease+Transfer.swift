@@ -43,8 +43,8 @@ extension Lease {
                 if !tenure.use.hasBody { transfer.cancel() }
             }
         }
-        guard case .ended(let reason) = tenure.status else { preconditionFailure("an unusable lease stays so") }
-        throw tenure.lostError(reason)
+        guard let loss = tenure.loss else { preconditionFailure("an unusable lease stays so") }
+        throw loss
     }
 }
 

@@ -153,7 +153,7 @@ public class Lease: @unchecked Sendable {
             await group.next()
             group.cancelAll()
         }
-        if let loss { throw loss }
+        if let loss = tenure.loss { throw loss }
         // The stop signal can wake this task before the cancellation has reached it.
         let isWorkCancelled = tenure.withValidity { validity, _ in validity.isWorkCancelled }
         if Task.isCancelled || isWorkCancelled { throw CancellationError() }
@@ -175,12 +175,6 @@ public class Lease: @unchecked Sendable {
     /// The call uses no network, and is cheap enough for an inner loop.
     public func check() throws(LeaseLostError) {
         if case .ended(let reason) = recordProgress() { throw tenure.lostError(reason) }
-    }
-
-    /// The error of every call, once the work can no longer use the lease. Reading it is no progress.
-    var loss: LeaseLostError? {
-        guard case .ended(let reason) = tenure.status else { return nil }
-        return tenure.lostError(reason)
     }
 
     /// Restarts the progress timeout of the work, and returns the status of this lease.
@@ -212,10 +206,10 @@ public class Lease: @unchecked Sendable {
     /// - Throws: ``LeaseLostError`` if the lease is lost before or during the call. The value may have changed
     ///   nevertheless. Otherwise ``LeaseholdError``.
     public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws {
-        if let loss { throw loss }
-        do { try await thread?.call(CoreRequest.update(tenure, [UInt8](value)), timeout: timeout) } catch {
-            throw loss ?? error
-        }
+        if let loss = tenure.loss { throw loss }
+        guard let thread else { return }
+        let call = TypedCall(CoreRequest.update(tenure, [UInt8](value)), timeout: timeout)
+        try await thread.perform(call, whileUsable: tenure) { thread.enqueue(.abandon(call)) }
     }
 
     /// Releases the lease, so that others need not wait until it expires. Any task may call this, also repeatedly.

@@ -129,6 +129,12 @@ final class SharedTenure: Sendable {
         return withValidity { validity, now in Status(validity.statusForWork(now: now)) }
     }
 
+    /// The error of every call, once the work can no longer use the lease. Reading it is no progress.
+    var loss: LeaseLostError? {
+        guard case .ended(let reason) = status else { return nil }
+        return lostError(reason)
+    }
+
     /// Whether no end was reported yet. The deadline may have passed.
     var isOpen: Bool { endReason == nil }
 

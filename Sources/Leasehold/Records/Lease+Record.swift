@@ -67,7 +67,7 @@ extension Lease {
             } catch LeaseholdError.refused(.versionMismatch(let current)) where version == nil {
                 // A later write of this lease has overtaken this one, which counts as replaced at once.
                 return current
-            } catch { throw loss ?? error }
+            }
         } else {
             written = (try nextFakeVersion(for: write), ttl)
         }
@@ -83,17 +83,11 @@ extension Lease {
         -> SaveRequest.Answer
     {
         let call = TypedCall(SaveRequest(write: write, tenure: tenure), timeout: timeout)
-        let watching = Task { [tenure] in
-            if await tenure.waitForEndOfUse() { thread.enqueue(.abandon(call)) }
+        return try await thread.perform(call, whileUsable: tenure) { [tenure] in
+            guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
+            // The last save of an interrupted body must not delay a shutdown during an outage.
+            if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
         }
-        defer { watching.cancel() }
-        do throws(LeaseholdError) {
-            return try await thread.perform(call) { [tenure] in
-                guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
-                // The last save of an interrupted body must not delay a shutdown during an outage.
-                if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
-            }
-        } catch { throw error.forCaller }
     }
 }
 

@@ -83,10 +83,10 @@ extension TenureValidity {
     /// When the work is interrupted or hangs, unless it returns or makes progress before.
     var workDeadline: MonotonicTime {
         guard !hasWorkReturned, !isDropped, !isHung, endReason == nil else { return .never }
-        return min(stopDeadline, progressDeadline)
+        // Interrupted work cannot make progress any more.
+        if let interruptedAt { return interruptedAt + Self.returnAllowance }
+        return min(graceEnd, progressDeadline)
     }
-
-    private var stopDeadline: MonotonicTime { interruptedAt.map { $0 + Self.returnAllowance } ?? graceEnd }
 
     private var progressDeadline: MonotonicTime { progressTimeout.map { checkedAt + $0 } ?? .never }
 

@@ -272,7 +272,7 @@ def test_standby_takes_over_with_a_higher_token(starters, line, ending):
     assert int(second) > int(first)
     observer.wait_for(second)
     standby.process.terminate()
-    standby.result(status=143 if start.is_shell else 0)
+    standby.result(status=-signal.SIGTERM if start.is_shell else 0)
     assert not holders(line, "jobs/scheduler")
 
 

@@ -77,7 +77,7 @@ class Call(threading.Thread):
         if error:
             code = error["error"]
         else:
-            code = {FAILURE_STATUS: "work_failed", 128 + signal.SIGTERM: "cancelled"}.get(status, "driver_failed")
+            code = {FAILURE_STATUS: "work_failed", -signal.SIGTERM: "cancelled"}.get(status, "driver_failed")
         write("done", id=self.command["id"], error={"message": "", **(error or {}), "code": code, "exit_status": status})
 
 

@@ -79,8 +79,8 @@ struct MistakeOracle {
     private var successors: [[SimulatedNode]] = [[], [], [], []]
     /// By machine: since when it has been declared by a node with data that reaches it. Nil if it is not.
     private var declaredSince: [UInt64?] = [nil, nil, nil, nil]
-    /// By machine: since when it has been a leader. Nil if it was none at the last sample.
-    private var leaderSince: [UInt64?] = [nil, nil, nil, nil]
+    /// The clusters that had a leader at the last sample, and since when they have had one.
+    private var ledClusters: [(cluster: ClusterID, since: UInt64)] = []
 
     /// Whether no step has rolled the directory back, damaged the memory of its node, or given that node a reason to withdraw.
     func isIntact(_ directory: Incarnation) -> Bool {
@@ -155,10 +155,7 @@ struct MistakeOracle {
             let isDeclared = nodes.contains { $0.node.lists(node) && world.connects($0.node, node) }
             declaredSince[node.processIndex] = isDeclared ? declaredSince[node.processIndex] ?? world.now : nil
         }
-        leaderSince = leaderSince.indices.map { index in
-            let isLeader = nodes.contains { $0.node.processIndex == index && $0.facts.isLeader }
-            return isLeader ? leaderSince[index] ?? world.now : nil
-        }
+        ledClusters = nodes.filter(\.facts.isLeader).map { ($0.facts.cluster, ledSince($0.facts.cluster, world)) }
         if !hasOneHistory(nodes, world) { unsettledAt = world.now }
         if !excuses.isEmpty, world.now - unsettledAt >= Self.settlingTime {
             excuses = []
@@ -217,7 +214,7 @@ struct MistakeOracle {
         }
         // A restored cluster that ends its quarantine beside a leader that it sees has no excuse.
         let knownLeaders = leaders.filter {
-            world.now - (leaderSince[$0.node.processIndex] ?? world.now) >= Self.noticeTime
+            world.now - ledSince($0.facts.cluster, world) >= Self.noticeTime
         }
         for (_, facts) in nodes where restored.contains(facts.cluster) && facts.mayGrant {
             let isAlone = knownLeaders.allSatisfy { $0.facts.cluster == facts.cluster }
@@ -232,6 +229,10 @@ struct MistakeOracle {
                 add(.returningMajority(old: old.cluster, restored: cluster), world)
             }
         }
+    }
+
+    private func ledSince(_ cluster: ClusterID, _ world: World) -> UInt64 {
+        ledClusters.first { $0.cluster == cluster }?.since ?? world.now
     }
 
     /// Whether an old node reaches a successor of its cluster after the quarantine, and must therefore abstain.

@@ -5,7 +5,7 @@ import Testing
 
 /// A job that succeeds during an outage.
 @Suite(.timeLimit(.minutes(5))) struct JobSuccessTests {
-    enum Stop: CaseIterable { case close, cancellation }
+    enum Stop: CaseIterable { case close, drain, cancellation }
 
     let cluster = InMemoryCluster()
     let events = Events()
@@ -35,8 +35,8 @@ import Testing
 
     @Test(arguments: [false, true]) func successIsRecordedAfterTheRequestTimeout(isDraining: Bool) async throws {
         let client = cluster.client(eventHandlers: [events])
-        let job = try await finishJobInOutage(of: client, ttl: .seconds(60))
         if isDraining { await client.drain() }
+        let job = try await finishJobInOutage(of: client, ttl: .seconds(60))
         await cluster.advance(by: .seconds(20))
         cluster.endOutage()
         await cluster.advance(by: .seconds(10))
@@ -65,6 +65,7 @@ import Testing
         let job = try await finishJobInOutage(of: client, ttl: .seconds(3_600))
         switch stop {
         case .close: client.thread.stop(within: nil)
+        case .drain: await client.drain()
         case .cancellation: job.cancel()
         }
         try await client.thread.pause(for: .zero)

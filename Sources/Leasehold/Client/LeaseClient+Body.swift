@@ -171,12 +171,12 @@ extension LeaseClient {
         do throws(LeaseholdError) {
             let reason = try await thread.releaseAfterBody(tenure, timeout: limit)
             if tenure.recordsSuccess, reason != .released {
-                reportUnrecordedSuccess(of: tenure, .refused(.ended(reason)))
+                await reportUnrecordedSuccess(of: tenure, .refused(.ended(reason)))
             }
             return reason
         } catch {
             if tenure.recordsSuccess {
-                reportUnrecordedSuccess(of: tenure, error)
+                await reportUnrecordedSuccess(of: tenure, error)
                 return nil
             }
             // A release that nobody waits for any more continues. The client's thread reports its failure.
@@ -187,8 +187,8 @@ extension LeaseClient {
         }
     }
 
-    private func reportUnrecordedSuccess(of tenure: SharedTenure, _ error: LeaseholdError) {
-        thread.callbackQueue.warnAtOnce(.successNotRecorded(name: tenure.name, token: tenure.token, error))
+    private func reportUnrecordedSuccess(of tenure: SharedTenure, _ error: LeaseholdError) async {
+        await thread.callbackQueue.warnAndFlush(.successNotRecorded(name: tenure.name, token: tenure.token, error))
     }
 }
 

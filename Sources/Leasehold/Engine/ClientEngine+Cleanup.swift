@@ -14,10 +14,14 @@ extension ClientEngine {
         stopDeadline = stopDeadline.map { min($0, now + CleanupTimer.shortLimit) }
     }
 
-    /// A call that records a success is no cleanup, until the client stops or its caller is cancelled.
+    /// A call that records a success is no cleanup, until its caller is cancelled or a shutdown begins during the call.
     mutating func beginSuccessWait(of call: Call, _ tenure: SharedTenure, _ now: MonotonicTime) {
         successWaits.append(SuccessWait(call: call, tenure: tenure, write: FinalWrite(now: now)))
         if stopDeadline != nil { limitWait(of: call, releasing: tenure, now) }
+    }
+
+    mutating func limitSuccessWaits(_ now: MonotonicTime) {
+        for wait in successWaits { limitWait(of: wait.call, releasing: wait.tenure, now) }
     }
 
     mutating func reportLongSuccessWaits() {

@@ -244,6 +244,7 @@ struct ClientEngine: ~Copyable {
         // Calls that were cancelled before must report that, and not the drain.
         endAbandonedWaits()
         endWatches(now)
+        limitSuccessWaits(now)
         for tenure in tenures.all {
             switch tenure.use {
             case .registration:
@@ -296,7 +297,8 @@ struct ClientEngine: ~Copyable {
         guard stopDeadline == nil else { return }
         endAbandonedWaits()
         beginDrain(now)
-        for wait in successWaits { limitWait(of: wait.call, releasing: wait.tenure, now) }
+        // A job may have finished since the drain.
+        limitSuccessWaits(now)
         for (tenure, action) in tenures.stop(&loop.cores[0], now: now) {
             switch action {
             case .cancelWork, .awaitWork: stopWork(under: tenure, now)

@@ -32,10 +32,16 @@ final class CallbackQueue: Sendable {
         if hasEventHandlers { notify(event) } else { standardError.enqueue(event) }
     }
 
-    /// Like ``warn(_:)``, for a program that may exit at once. Standard error has the line when this returns, unless the
-    /// write would block.
-    func warnAtOnce(_ event: LeaseClient.Event) {
-        if hasEventHandlers { notify(event) } else { StandardStream.error.writeNonblocking("leasehold: \(event)\n") }
+    /// Like ``warn(_:)``, for a program that may exit at once. Waits until the event is handled, but for half a second at
+    /// most, because a handler may block.
+    func warnAndFlush(_ event: LeaseClient.Event) async {
+        warn(event)
+        let timer = Task { try await Task.sleep(for: .milliseconds(500)) }
+        Task {
+            await flush()
+            timer.cancel()
+        }
+        _ = await timer.result
     }
 
     /// Reports the end of a tenure. A loss is a warning, because leaders and partitions return it to no caller.

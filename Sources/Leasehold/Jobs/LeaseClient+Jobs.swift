@@ -11,8 +11,8 @@ extension LeaseClient {
     /// stopped, or loses its lease, the call throws, and the next client runs the body.
     ///
     /// The success is recorded with the release of the lease. In an outage, the call keeps trying while the lease is valid,
-    /// for five minutes at most. If the task is cancelled or the client closes meanwhile, it waits one more second. If the
-    /// release fails, the call reports ``Event/successNotRecorded(name:token:_:)``, and returns the result. Then, or if
+    /// for five minutes at most. A cancellation, ``drain()`` or ``close(within:)`` ends that wait after a second. If
+    /// the release fails, the call reports ``Event/successNotRecorded(name:token:_:)``, and returns the result. Then, or if
     /// the client dies first, another client runs the body again. A second run must therefore be harmless.
     ///
     /// ```swift

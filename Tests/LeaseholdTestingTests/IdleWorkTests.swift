@@ -100,6 +100,18 @@ import Testing
         await other.close()
     }
 
+    @Test func blockThatPassesOnTheErrorOfItsLastCheckIsCancelledAndNotLost() async throws {
+        let client = cluster.client()
+        await #expect(throws: CancellationError.self) {
+            try await client.withLease("a", ttl: hour, grace: .seconds(10)) { lease in
+                await client.close()
+                try await lease.waitUntilStopping()
+                await cluster.advance(by: .seconds(10))
+                try lease.check()
+            }
+        }
+    }
+
     @Test func endOfTheGraceEndsASaveInFlight() async throws {
         let client = cluster.client()
         let begun = Signal<Lease>()

@@ -17,6 +17,11 @@ struct WorkOptions: Sendable {
 
     /// How long a body may use its lease after it was asked to stop.
     static func stopLimit(grace: Duration) -> Duration { grace > .zero ? grace : .seconds(10) }
+
+    /// How long after that request the body hangs.
+    var hangLimit: Duration {
+        Self.stopLimit(grace: grace) + (grace > .zero ? Duration(TenureValidity.returnAllowance) : .zero)
+    }
 }
 
 /// The rules for work, for blocks, leaders, partitions and jobs: the signals of a body, and the release that follows.
@@ -91,6 +96,12 @@ extension LeaseClient {
             &end)
         // The body may have noticed the loss before the client's thread, or only the release has revealed it.
         if end.hasStarted, let loss = end.loss { work.onLoss.handleLoss(loss, thread.callbackQueue) }
+        // The body has returned in time after its grace. So the error of its last check is no loss.
+        if end.loss == nil, let error = end.error as? LeaseLostError, error.reason == .hung,
+            tenures.contains(where: { $0.token == error.token })
+        {
+            end.error = CancellationError()
+        }
         // No caller gets these errors.
         if let tenure = tenures.first, let error = end.error, !Self.reportsInterruption(error),
             end.loss != nil || end.wasStopped && tenure.use != .scoped

@@ -52,7 +52,8 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
     case expiredLocally
     /// The lease expired while the process was paused, for about this time.
     case processPaused(Duration)
-    /// The work has outlasted its grace or its progress timeout. The lease is no longer renewed.
+    /// The work has outlasted its grace or its progress timeout. The lease is left to expire. But if the work returns
+    /// within a second after its grace, the lease is released, and only the work has seen this reason.
     case hung
     /// The program dropped its last reference to the lease without releasing it, so that the lease was no longer
     /// renewed.

@@ -138,7 +138,7 @@ internal import LeaseholdBase
         case deadlock
         /// `withLeases` got more than 100 names.
         case tooManyNames
-        /// The lease of the call was already lost.
+        /// `withLeases` has lost one lease while it waited for another, and the wait is over. The body did not run.
         case leaseLost(TenureEndReason)
         /// The operating system provided no thread, no file descriptor, or another resource.
         case system(String)

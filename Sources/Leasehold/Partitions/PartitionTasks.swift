@@ -202,7 +202,7 @@ final class PartitionTasks: Sendable {
             guard tenure.isWorking, state.graceTimers[number] == nil else { return }
             state.graceTimers[number] = Task {
                 if reason != .hung {
-                    try? await self.client.thread.pause(for: WorkOptions.stopLimit(grace: self.options.work.grace))
+                    try? await self.client.thread.pause(for: self.options.work.hangLimit)
                 }
                 self.update { state, now in
                     if tenure.isWorking { self.handleHang(of: number, under: tenure, &state, now) }

@@ -153,10 +153,14 @@ func (c *Client) runTenure(ctx context.Context, names []string, spec *claimSpec,
 	var abandoned *cleanup
 	var completesJob bool
 	defer func() {
-		repeatsSignal := s.repeatsSignal(result.err)
+		repeatsSignal, stop := s.repeatsSignal(result.err), contextError(s.stopping)
 		result.loss = s.releaseAll(ctx, result.hasRun, completesJob)
-		if result.loss != nil && repeatsSignal {
+		var failure *Error
+		switch {
+		case result.loss != nil && repeatsSignal:
 			result.err = nil
+		case repeatsSignal && errors.As(result.err, &failure) && failure.isHang():
+			result.err = stop // The work has returned in time after its grace, so nothing is lost.
 		}
 		abandoned.wait(ctx, time.Time{})
 	}()

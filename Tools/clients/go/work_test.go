@@ -131,6 +131,18 @@ func TestWorkThatReturnsWithinASecondAfterItsGraceHasNotHung(t *testing.T) {
 	})
 }
 
+func TestBlockThatPassesOnTheErrorOfItsLastCheckIsStoppedAndNotLost(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		err := c.WithLease(t.Context(), "x", Options{Grace: time.Second}, func(ctx context.Context, lease Lease) error {
+			go c.Close()
+			<-ctx.Done()
+			return lease.Check()
+		})
+		expectError(t, err, ErrStopped)
+		expect(t, "is a loss", errors.Is(err, ErrLost), false)
+	})
+}
+
 func TestEndOfTheValidityInTheSecondAfterTheGraceIsALossAtOnce(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("renew", fakeReply{})

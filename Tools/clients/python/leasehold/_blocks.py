@@ -100,6 +100,9 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
         failure: LeaseholdError | None = loss or self._activity.interruption
         if is_own_cancellation:
             raise failure or LeaseholdError("stopped", "the lease was transferred") from error
+        # The work has returned in time after its grace, so the error of its last check is no loss.
+        if failure and not loss and isinstance(error, LeaseLostError) and error.reason == "hung":
+            raise failure from error
         # Work that has followed a request to end has not failed.
         if failure is None or failure.code == "stopped":
             return

@@ -66,6 +66,21 @@ struct RecordTests {
         await client.close()
     }
 
+    @Test func saveWhoseTTLWasTakenOverNeverSaysThatNothingWasDone() async throws {
+        let client = cluster.client()
+        let lease = try await client.acquire("imports/orders", ttl: .seconds(86_400))
+        cluster.beginOutage()
+        await cluster.advance(by: .seconds(1))
+        let earlier = try await client.startCall { try await lease.save([1], ttl: .seconds(60), timeout: .seconds(1)) }
+        let later = try await client.startCall { try await lease.save([2]) }
+        await cluster.advance(by: .seconds(2))
+        await #expect(throws: LeaseholdError.unknown(.timedOut)) { try await earlier.value }
+        cluster.endOutage()
+        _ = try await cluster.withAdvancingTime { try await later.value }
+        #expect(lease.record?.ttl == .seconds(60))
+        await client.close()
+    }
+
     @Test func revokedHolderCannotSave() async throws {
         let client = cluster.client()
         let lease = try await client.acquire("imports/orders", ttl: .seconds(15))

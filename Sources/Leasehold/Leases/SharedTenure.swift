@@ -107,6 +107,9 @@ final class SharedTenure: Sendable {
         state.withLock { if version > $0.record.version { $0.record = (record, version) } }
     }
 
+    /// See ``SaveSequence/finish(_:)``.
+    func finishSave(_ request: RequestHandle) -> Bool { state.withLock { $0.saves.finish(request) } }
+
     /// Whether the call that runs the body ends: it was cancelled, or its worker leaves the group.
     var isLeaving: Bool {
         get { state.withLock { $0.isLeaving } }
@@ -265,10 +268,9 @@ final class SharedTenure: Sendable {
     func submitSave(
         _ write: RecordWrite, timeout: Nanoseconds, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> (request: RequestHandle, ttl: Nanoseconds?) {
-        // Only the client's thread uses the sequence, so the core need not run under the lock.
-        var saves = state.withLock { $0.saves }
-        defer { state.withLock { [saves] in $0.saves = saves } }
-        return try saves.submit(write, timeout: timeout, &core, now: now)
+        try state.withLock { state in
+            Result { () throws(SubmissionError) in try state.saves.submit(write, timeout: timeout, &core, now: now) }
+        }.get()
     }
 
     /// Resumes the tasks that wait for the end of the grace. Returns the body to cancel.

@@ -83,10 +83,18 @@ extension Lease {
         -> SaveRequest.Answer
     {
         let call = TypedCall(SaveRequest(write: write, tenure: tenure), timeout: timeout)
-        return try await thread.perform(call, whileUsable: tenure) { [tenure] in
-            guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
-            // The last save of an interrupted body must not delay a shutdown during an outage.
-            if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
+        do {
+            let answer = try await thread.perform(call, whileUsable: tenure) { [tenure] in
+                guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
+                // The last save of an interrupted body must not delay a shutdown during an outage.
+                if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
+            }
+            _ = call.handle.map(tenure.finishSave)
+            return answer
+        } catch {
+            let wasTTLTakenOver = call.handle.map(tenure.finishSave) ?? false
+            guard wasTTLTakenOver, case LeaseholdError.notDone = error else { throw error }
+            throw LeaseholdError.unknown(.timedOut)
         }
     }
 }

@@ -34,10 +34,10 @@ extension Subcommand {
             The command gets LEASE_NAME, LEASE_TOKEN, LEASE_CLAIM, LEASE_HOLDER, LEASE_TTL_MS and LEASEHOLD_ENDPOINTS in its
             environment. TERM, HUP, USR1 and USR2 are forwarded to the command alone, so a wrapper script must exec its
             program. INT and QUIT go to its process group. leasehold run exits with the status of the command. If INT,
-            TERM or HUP has ended the command or the wait, leasehold run dies of that signal after its cleanup, so Ctrl-C
-            stops a surrounding script. After another signal, it exits with 128 plus the signal's number. When the
-            command exits, the processes that it has left running get the grace period to finish. Any that remain are
-            stopped, with a warning. The lease is released after all of them have ended.
+            TERM or HUP has ended the command or the wait, leasehold run dies of that signal after its cleanup. So a
+            surrounding script stops if Ctrl-C kills the command. After another signal, leasehold run exits with 128 plus
+            the signal's number. When the command exits, the processes that it has left running get the grace period to
+            finish. Any that remain are stopped, with a warning. The lease is released after all of them have ended.
             While it waits for the lease, leasehold run ignores USR1 and USR2, and also HUP unless it has a terminal.
 
             If renewals fail, they are retried. If no retry has succeeded when only the grace period of the lease is

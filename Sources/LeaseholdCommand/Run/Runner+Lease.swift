@@ -85,30 +85,26 @@ extension Runner {
         var write = FinalWrite(now: now)
         try? session.loop.watch(signals)
         defer { session.loop.stopWatching(signals) }
-        while results.contains(nil), signalDuringFinalWrite == nil,
-            (try? session.loop.runTurn(until: write.deadline)) != nil
-        {
+        while results.contains(nil), (try? session.loop.runTurn(until: write.deadline)) != nil {
             for index in requests.indices where results[index] == nil {
                 results[index] = requests[index].flatMap { session.result(of: $0) }
             }
-            guard results.contains(nil) else { break }
-            superviseWait(for: &write)
+            guard results.contains(nil), continuesWait(for: &write) else { break }
         }
         return results.map { $0 ?? .unknown }
     }
 
-    private mutating func superviseWait(for write: inout FinalWrite) {
+    /// Handles signals and warnings. Returns false if the write must be given up.
+    private mutating func continuesWait(for write: inout FinalWrite) -> Bool {
         while let signal = try? signals.next() {
             if signal == .terminalStop { ProcessGroup.stopCurrent() }
             guard isRequestToEnd(signal) else { continue }
-            terminationSignal = signal
+            signalDuringFinalWrite = signal
             write.stop(now: SystemClocks.monotonic)
         }
-        switch write.nextAction(now: SystemClocks.monotonic) {
-        case .warn: Self.warnOfDelayedWrite(for: grants[0].lease.name)
-        case .giveUp: signalDuringFinalWrite = terminationSignal
-        case nil: break
-        }
+        let action = write.nextAction(now: SystemClocks.monotonic)
+        if action == .warn { Self.warnOfDelayedWrite(for: grants[0].lease.name) }
+        return action != .giveUp
     }
 
     static func warnOfDelayedWrite(for name: String) {

@@ -31,8 +31,8 @@ struct Runner: ~Copyable {
     private var resumeBackoff = ResumeBackoff()
     /// The signal that has asked this run to end. Exit 0 of the command then does not mean that its work is done,
     /// and supervisors kill this process after some seconds (`docker stop` after ten).
-    var terminationSignal: Signal?
-    /// The signal that has ended the wait for a ``FinalWrite``.
+    private(set) var terminationSignal: Signal?
+    /// A request to end that has arrived during the wait for a ``FinalWrite``.
     var signalDuringFinalWrite: Signal?
     /// Set if the command was not run because another client had completed the work.
     private(set) var completion: Completion?
@@ -120,10 +120,15 @@ struct Runner: ~Copyable {
             if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone) }
             releaseAll(recordsSuccess: isDone)
             if let signalDuringFinalWrite { return .killed(signal: signalDuringFinalWrite.number) }
-            if jobExitedWithZero, !isDone, let terminationSignal { return .killed(signal: terminationSignal.number) }
+            if jobExitedWithZero, let terminationSignal { return .killed(signal: terminationSignal.number) }
             // Ctrl-C has reached only the command's process group. The shell of a surrounding script is in this one.
             if run.wasKilledAtTerminal(bySignal: Signal.interrupt.number) { ProcessGroup.current.send(.interrupt) }
-            return try exitStatus(for: outcome, of: run, lease: lease)
+            let status = try exitStatus(for: outcome, of: run, lease: lease)
+            // Ctrl-C during a slow release must stop a surrounding script too.
+            while let signal = try? signals.next() {
+                if signal == .interrupt { return .killed(signal: signal.number) }
+            }
+            return status
         }
     }
 

@@ -10,6 +10,7 @@ import pytest
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.gateway import paused
 from harness.timing import wait_for
 
 #: The signals may be ignored, if the tests run in the background.
@@ -100,6 +101,18 @@ def test_ctrl_c_during_the_wait_stops_the_script(line, tmp_path, command):
     script.press_ctrl_c()
     assert not script.has_run_next_line()
     assert not line.value(None, "get", tmp_path.name)["waiter_count"]
+
+
+def test_ctrl_c_during_the_release_stops_the_script(cluster, line, tmp_path):
+    command = "sh -c 'echo $$ > started; until [ -e finish ]; do sleep 0.05; done'"
+    # With its output in a file, the command never gets the terminal, so the key always reaches the script.
+    script = Script(line, tmp_path, "{leasehold} run {name} --ttl 10m --timeout 60s -- " + command + " > log")
+    process = await_start(tmp_path)
+    with paused(*cluster.running):
+        (tmp_path / "finish").touch()
+        wait_for(lambda: not os.path.exists(f"/proc/{process}"), 30, "the end of the command")
+        script.press_ctrl_c()
+    assert not script.has_run_next_line()
 
 
 def test_int_for_run_alone_does_not_reach_the_script(line, tmp_path):

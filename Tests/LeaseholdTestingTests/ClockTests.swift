@@ -22,8 +22,12 @@ struct ClockTests {
     @Test func advancingTimeSkipsALongSleep() async throws {
         let cluster = InMemoryCluster()
         let start = cluster.clock.now
-        try await cluster.withAdvancingTime { try await cluster.clock.sleep(for: .seconds(900)) }
+        let sleep = Task { try await cluster.clock.sleep(for: .seconds(900)) }
+        try await cluster.clock.waitForSleepingTasks()
+        try await cluster.withAdvancingTime { try await sleep.value }
         #expect(start.duration(to: cluster.clock.now) >= .seconds(900))
+        // Each step counts as two actions, and starts a thread. Steps of 100 ms would be 18,000 actions.
+        #expect(cluster.state.withLock { $0.activity.actions } < 9_000)
     }
 
     @Test func sleepUntilNowReturnsAtOnce() async throws { try await cluster.clock.sleep(for: .zero) }

@@ -63,7 +63,13 @@ class Script:
         # The first terminal that a session leader opens becomes its controlling terminal.
         at_terminal = [*DEFAULT_SIGNALS, "sh", "-c", 'exec "$@" <>"$0" >&0', os.ttyname(self._far)]
         text = f"{first_line.format(leasehold=line.binary, name=folder.name)}\necho > next"
-        self._shell = processes.start([*at_terminal, "bash", "-c", text], cwd=folder, env=line.environment, start_new_session=True)
+        self._shell = processes.start(
+            [*at_terminal, "bash", "-c", text], cwd=folder, env=line.environment, start_new_session=True
+        )
+
+    @property
+    def is_running(self):
+        return self._shell.poll() is None
 
     def press_ctrl_c(self):
         os.write(self._near, b"\x03")
@@ -103,15 +109,19 @@ def test_ctrl_c_during_the_wait_stops_the_script(line, tmp_path, command):
     assert not line.value(None, "get", tmp_path.name)["waiter_count"]
 
 
+@pytest.mark.nightly
 def test_ctrl_c_during_the_release_stops_the_script(cluster, line, tmp_path):
     command = "sh -c 'echo $$ > started; until [ -e finish ]; do sleep 0.05; done'"
     # With its output in a file, the command never gets the terminal, so the key always reaches the script.
-    script = Script(line, tmp_path, "{leasehold} run {name} --ttl 10m --timeout 60s -- " + command + " > log")
+    script = Script(line, tmp_path, "{leasehold} run {name} --ttl 10m -- " + command + " > log")
     process = await_start(tmp_path)
     with paused(*cluster.running):
         (tmp_path / "finish").touch()
         wait_for(lambda: not os.path.exists(f"/proc/{process}"), 30, "the end of the command")
-        script.press_ctrl_c()
+        # Nothing shows when the release begins. Until then, run takes the key for one that the command has ignored.
+        while script.is_running:
+            script.press_ctrl_c()
+            time.sleep(0.1)
     assert not script.has_run_next_line()
 
 
@@ -137,7 +147,9 @@ def finish_during_outage(stage, folder, kind):
     line = CommandLine(stage.binary, cluster.endpoints)
     script = 'echo $$ > started; until [ -e finish ]; do sleep 0.05; done; rm finish; echo 1 > "${LEASE_RECORD:-/dev/null}"'
     words = [*DEFAULT_SIGNALS, line.binary, "run", "work", "--ttl", "10m", "--timeout", "2s", *FINAL_WRITES[kind]]
-    runner = processes.start([*words, "--", "sh", "-c", script], cwd=folder, env=line.environment, stderr=subprocess.PIPE, text=True)
+    runner = processes.start(
+        [*words, "--", "sh", "-c", script], cwd=folder, env=line.environment, stderr=subprocess.PIPE, text=True
+    )
     await_start(folder)
     node.kill()
     (folder / "finish").touch()
@@ -146,7 +158,9 @@ def finish_during_outage(stage, folder, kind):
     return node, line, runner
 
 
-@pytest.mark.parametrize("kind", [kind if kind == "record" else pytest.param(kind, marks=pytest.mark.nightly) for kind in FINAL_WRITES])
+@pytest.mark.parametrize(
+    "kind", [kind if kind == "record" else pytest.param(kind, marks=pytest.mark.nightly) for kind in FINAL_WRITES]
+)
 def test_finished_work_is_recorded_after_an_outage(stage, tmp_path, kind):
     node, line, runner = finish_during_outage(stage, tmp_path, kind)
     node.start()

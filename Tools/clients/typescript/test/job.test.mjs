@@ -127,7 +127,7 @@ test("a success is retried under one ID while the lease is valid", async () => {
   assert.equal(new Set(sent.slice(1).map(({ headers }) => headers["Leasehold-Request"])).size, 1);
 });
 
-test("a success is given up after five minutes, with a warning before the call returns", async () => {
+test("a job stops recording its success after five minutes, with a warning before the call returns", async () => {
   const { clock, outcome } = succeedInOutage(3_600_000, Infinity);
   await clock.advance(299_999);
   assert.deepEqual(outcome, {});

@@ -52,8 +52,8 @@ package enum GuardianMessage: Hashable, Sendable {
     case stopped
     /// The terminal has asked the command to end, as with Ctrl-C. Such a signal does not reach the runner.
     case interrupted
-    /// The command was in the foreground of the terminal when it ended.
-    case endedInForeground
+    /// The command itself has ended, in the foreground of the terminal or not. Its descendants may still run.
+    case commandEnded(inForeground: Bool)
     /// The command and all of its descendants have ended. The status is the command's own.
     case ended(ExitStatus, GuardianState.Cause)
 
@@ -66,7 +66,7 @@ package enum GuardianMessage: Hashable, Sendable {
         case .ended(.exited(let code), let cause): encode(4, UInt64(UInt32(bitPattern: code)), UInt64(cause.rawValue))
         case .ended(.killed(let signal), let cause): encode(5, UInt64(signal), UInt64(cause.rawValue))
         case .interrupted: encode(6)
-        case .endedInForeground: encode(7)
+        case .commandEnded(let inForeground): encode(7, inForeground ? 1 : 0)
         }
     }
 
@@ -82,7 +82,7 @@ package enum GuardianMessage: Hashable, Sendable {
         case (4, let cause?): self = .ended(.exited(number), cause)
         case (5, let cause?): self = .ended(.killed(signal: number), cause)
         case (6, _): self = .interrupted
-        case (7, _): self = .endedInForeground
+        case (7, _): self = .commandEnded(inForeground: first == 1)
         default: return nil
         }
     }

@@ -24,6 +24,8 @@ package struct RunnerState: Sendable {
     package private(set) var outcome: Outcome?
     /// Whether the guardian exited too early.
     package private(set) var hasLostGuardian = false
+    /// Whether the command itself has ended, so that it can no longer react to a signal.
+    package private(set) var hasCommandEnded = false
     /// The command's process ID, once the guardian has reported it.
     package private(set) var commandID: Int32?
     /// Why no renewal had arrived when the command's time was over. Later renewals do not change it.
@@ -136,7 +138,9 @@ package struct RunnerState: Sendable {
         case .started(let id): commandID = id
         case .executionFailed(let code): finish(.executionFailed(errno: code))
         case .stopped, .interrupted: break
-        case .endedInForeground: hasEndedInForeground = true
+        case .commandEnded(let inForeground):
+            hasCommandEnded = true
+            hasEndedInForeground = inForeground
         case .ended(let status, .finished): finish(.ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
         // The guardian reports a started command before its end.

@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// The wait for a write that records finished work: the success of a job, or the record of a command.
 ///
-/// If that write is given up, the next holder repeats the work. So it is retried for as long as the lease is valid, while
+/// If that write fails, the next holder repeats the work. So the client retries it for as long as the lease is valid, while
 /// a plain release has only the timeout of a request. It is one request, which keeps its ID and its backoff.
 package struct FinalWrite: Sendable {
     package enum Action: Hashable, Sendable {

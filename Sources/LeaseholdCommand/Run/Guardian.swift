@@ -190,7 +190,7 @@ struct Guardian: ~Copyable {
             case .ended(let id, let status):
                 if id == signalProbe?.process.id { signalProbe = nil }
                 guard id == command.id, self.status == nil else { continue }
-                if jobControl.isInForeground(command) { report(.endedInForeground) }
+                report(.commandEnded(inForeground: jobControl.isInForeground(command)))
                 endSignalProbe()
                 self.status = status
                 if case .killed(let number) = status, isRequestToEnd(Signal(number: number)) {

@@ -45,4 +45,17 @@ final class GuardianProcess {
 
     /// Lets the guardian exit, after its command has ended and the leases were released.
     func dismiss() { channel.send(RunnerMessage.dismiss.bytes) }
+
+    /// Like ``dismiss()``, and waits up to 100 ms for the exit. A surrounding runner would otherwise report the guardian as
+    /// a process that its command has left running.
+    func dismissAndWait() {
+        dismiss()
+        let end = SystemClocks.monotonic + .milliseconds(100)
+        while SystemClocks.monotonic < end {
+            switch try? Descendants.nextChange() {
+            case .ended(id, _), .noChildren, nil: return
+            case .ended, .stopped, .noChange: SystemClocks.sleep(.microseconds(200))
+            }
+        }
+    }
 }

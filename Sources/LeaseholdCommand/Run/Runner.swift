@@ -34,6 +34,8 @@ struct Runner: ~Copyable {
     private(set) var terminationSignal: Signal?
     /// A request to end that has arrived during the wait for a ``FinalWrite``.
     var signalDuringFinalWrite: Signal?
+    /// Whether INT has arrived after the end of the command. Only this process can then stop a surrounding script.
+    private var hasLateInterrupt = false
     /// Set if the command was not run because another client had completed the work.
     private(set) var completion: Completion?
 
@@ -107,12 +109,10 @@ struct Runner: ~Copyable {
                 // If this process is killed, the guardian ends the command and releases the leases.
                 outcome = try runCommand(&run, guardian.channel, guardian: guardian.id)
             } catch { throw CommandError(error) }
-            defer { guardian.dismiss() }
+            defer { guardian.dismissAndWait() }
             session.loop.stopWatching(signals)
             // A supervisor signals all processes of a service, and the command may have ended before the next turn.
-            while let signal = try? signals.next() {
-                if isRequestToEnd(signal) { terminationSignal = signal }
-            }
+            receiveLateSignals()
             let lease = grants[run.firstLeaseToEnd].lease
             // After a signal or a stop, the command may have left a checkpoint without finishing its work.
             let jobExitedWithZero = outcome == .ended(.exited(0)) && plan.acquire.job != nil
@@ -124,11 +124,16 @@ struct Runner: ~Copyable {
             // Ctrl-C has reached only the command's process group. The shell of a surrounding script is in this one.
             if run.wasKilledAtTerminal(bySignal: Signal.interrupt.number) { ProcessGroup.current.send(.interrupt) }
             let status = try exitStatus(for: outcome, of: run, lease: lease)
-            // Ctrl-C during a slow release must stop a surrounding script too.
-            while let signal = try? signals.next() {
-                if signal == .interrupt { return .killed(signal: signal.number) }
-            }
-            return status
+            receiveLateSignals()
+            return hasLateInterrupt ? .killed(signal: Signal.interrupt.number) : status
+        }
+    }
+
+    /// Reads the signals that have arrived since the end of the command.
+    private mutating func receiveLateSignals() {
+        while let signal = try? signals.next() {
+            if isRequestToEnd(signal) { terminationSignal = signal }
+            if signal == .interrupt { hasLateInterrupt = true }
         }
     }
 
@@ -188,6 +193,8 @@ struct Runner: ~Copyable {
                 else { continue }
                 channel.send(order.bytes)
             }
+            // The meaning of a signal depends on whether the command has ended before it.
+            receiveMessages(channel, &run)
             try forwardSignals(to: channel, &run)
         }
     }
@@ -231,6 +238,7 @@ struct Runner: ~Copyable {
             case .continue: resume(over: channel)
             default:
                 if isRequestToEnd(signal) { terminationSignal = signal }
+                if signal == .interrupt, run.hasCommandEnded { hasLateInterrupt = true }
                 channel.send(run.forward(signal: signal.number).bytes)
             }
         }

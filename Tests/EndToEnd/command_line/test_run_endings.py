@@ -71,6 +71,10 @@ class Script:
     def is_running(self):
         return self._shell.poll() is None
 
+    @property
+    def has_terminal(self):
+        return os.tcgetpgrp(self._near) == self._shell.pid
+
     def press_ctrl_c(self):
         os.write(self._near, b"\x03")
 
@@ -107,6 +111,14 @@ def test_ctrl_c_during_the_wait_stops_the_script(line, tmp_path, command):
     script.press_ctrl_c()
     assert not script.has_run_next_line()
     assert not line.value(None, "get", tmp_path.name)["waiter_count"]
+
+
+def test_ctrl_c_during_the_wait_for_remaining_processes_stops_the_script(line, tmp_path):
+    script = Script(line, tmp_path, "{leasehold} run {name} --ttl 10m --grace 4m -- sh -c 'echo $$ > started; sleep 600 &'")
+    await_start(tmp_path)
+    wait_for(lambda: script.has_terminal, 30, "the end of the command")
+    script.press_ctrl_c()
+    assert not script.has_run_next_line()
 
 
 @pytest.mark.nightly

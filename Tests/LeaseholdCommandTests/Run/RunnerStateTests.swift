@@ -37,7 +37,7 @@ final class RunnerStateTests: XCTestCase {
         func isFromTerminal(_ status: ExitStatus, inForeground: Bool = true, forwarding: Int32 = 15) -> Bool {
             var run = run
             _ = run.forward(signal: forwarding)
-            if inForeground { run.handleMessage(.endedInForeground) }
+            run.handleMessage(.commandEnded(inForeground: inForeground))
             run.handleMessage(.ended(status, .finished))
             return run.wasKilledAtTerminal(bySignal: 2)
         }

@@ -126,7 +126,8 @@ extension ClientEngine {
     /// Reports failed releases that no caller waits for.
     /// - Parameter reason: Why the remaining releases were never sent.
     mutating func notifyReleaseFailures(_ reason: LeaseholdError.NotDoneReason = .stopped) {
-        for failed in tenures.takeFailures() {
+        // The caller of a job has already reported that its success was not recorded.
+        for failed in tenures.takeFailures() where !failed.tenure.recordsSuccess {
             let error =
                 switch failed.failure {
                 case .notSubmitted(let error): LeaseholdError(error)

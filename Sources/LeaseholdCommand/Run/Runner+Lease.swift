@@ -28,12 +28,13 @@ extension Runner {
             recordsSuccess
             ? performFinalWrite(claims.map { .complete($0) }, atLeast: timeout)
             : session.release(claims, timeout: timeout)
+        let cause = session.loop.cores[session.coreIndex].lastFailure.map { " (\(printable("\($0)")))" } ?? ""
         for (index, answer) in answers.enumerated() {
             let lease = grants[index].lease
             if recordsSuccess, answer != .done(.outcome(.released(claim: lease.claim, .released))) {
                 Self.warn(
                     "the command has succeeded, but this could not be recorded for \(printable(lease.name)); another "
-                        + "machine may run it again")
+                        + "machine may run it again\(cause)")
             } else if isManaged[index], ReleaseFailure(answer) != nil {
                 Self.warn("\(printable(lease.name)) could not be released; it becomes free when its TTL has passed")
             }
@@ -59,7 +60,8 @@ extension Runner {
             case .unknown: throw CommandError.unknownOutcome(shownBy: "leasehold record get")
             }
         } catch {
-            Self.warn("the command has succeeded, but saving the record of \(printable(lease.name)) failed")
+            let result = error.code == .outcomeUnknown ? "was not confirmed; see leasehold record get" : "failed"
+            Self.warn("the command has succeeded, but saving the record of \(printable(lease.name)) \(result)")
             // The process must end now, so the lease is left to expire.
             if signalDuringFinalWrite != nil { return grants = [] }
             releaseAll()

@@ -118,7 +118,8 @@ extension ClusterInitializer {
             do throws(SystemError) {
                 let probe = try ClusterProbe.ask(
                     .initialize(request), at: endpoints.compactMap { Endpoint($0) },
-                    within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), certificates: certificates)
+                    within: deadline - SystemClocks.monotonic, answerTime: Self.roundTimeout, certificates: certificates
+                )
                 let outcome = record(
                     probe.initializeResponses, from: probe.initializeResponders, askedCount: probe.dialCount)
                 if let outcome { return outcome }

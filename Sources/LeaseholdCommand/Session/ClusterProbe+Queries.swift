@@ -5,11 +5,13 @@ package import LeaseholdSystem
 package import LeaseholdWire
 
 extension ClusterProbe {
-    /// Like ``ask(_:at:within:)``, for commands.
-    static func askOrFail(_ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds)
-        throws(CommandError) -> ClusterProbe
-    {
-        do throws(SystemError) { return try ask(question, at: endpoints, within: timeout) } catch {
+    /// Like ``ask(_:at:within:answerTime:)``, for commands.
+    static func askOrFail(
+        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds, answerTime: Nanoseconds? = nil
+    ) throws(CommandError) -> ClusterProbe {
+        do throws(SystemError) {
+            return try ask(question, at: endpoints, within: timeout, answerTime: answerTime)
+        } catch {
             throw CommandError(error)
         }
     }

@@ -9,6 +9,9 @@ package import LeaseholdWire
 ///
 /// The client core hides what a probe must report. It retries refusals, follows the leader, and refuses nodes of
 /// another cluster. A probe asks each node once, and tells a refusal from a closed connection and from silence.
+///
+/// The lookup of a name can take seconds, for example if the first name server is down. That time counts against the
+/// timeout of the probe, but not against the time that a node has to answer.
 package struct ClusterProbe: ~Copyable {
     /// A node that reported its status.
     package struct FoundNode: Sendable {
@@ -56,7 +59,8 @@ package struct ClusterProbe: ~Copyable {
         let endpoint: Endpoint
         let origin: Origin
         let connection: ConnectionID
-        let dialedAt: MonotonicTime
+        /// When its addresses were known, so that the dial could begin. Nil during the lookup of its name.
+        var dialedAt: MonotonicTime?
         /// When to give up on this node, once another one has answered.
         var answerDeadline: MonotonicTime
         var isDone = false
@@ -89,6 +93,8 @@ package struct ClusterProbe: ~Copyable {
 
     private let question: Question
     private let deadline: MonotonicTime
+    /// How long a node may take to answer while no other one has.
+    private let answerTime: Nanoseconds
     private let instance: ClientInstance
     private var certificates: DialCertificates?
     private var credential: CredentialFile?
@@ -109,11 +115,12 @@ package struct ClusterProbe: ~Copyable {
     private static var clusterTimeout: Nanoseconds { .milliseconds(100) }
 
     private init(
-        _ question: Question, deadline: MonotonicTime, instance: ClientInstance, certificates: DialCertificates?,
-        credential: CredentialFile?, loop: consuming ConnectionLoop
+        _ question: Question, deadline: MonotonicTime, answerTime: Nanoseconds, instance: ClientInstance,
+        certificates: DialCertificates?, credential: CredentialFile?, loop: consuming ConnectionLoop
     ) {
         self.question = question
         self.deadline = deadline
+        self.answerTime = answerTime
         self.instance = instance
         self.certificates = certificates
         self.credential = credential
@@ -121,24 +128,38 @@ package struct ClusterProbe: ~Copyable {
     }
 
     /// Asks these endpoints, and returns when all have answered or time is up.
+    /// - Parameters:
+    ///   - timeout: Limits everything, including lookups.
+    ///   - answerTime: Limits the wait for each node, after the lookup of its name.
     static func ask(
-        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds
+        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds, answerTime: Nanoseconds? = nil
     ) throws(SystemError) -> ClusterProbe {
-        try ask(question, at: endpoints, within: timeout, certificates: try .required(), credential: try .required())
+        try ask(
+            question, at: endpoints, within: timeout, answerTime: answerTime, certificates: try .required(),
+            credential: try .required())
     }
 
-    /// Like ``ask(_:at:within:)``, with another identity than that of this process.
+    /// Like ``ask(_:at:within:answerTime:)``, with another identity than that of this process.
     static func ask(
-        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds, certificates: DialCertificates?,
+        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds, answerTime: Nanoseconds? = nil,
+        certificates: DialCertificates?,
         credential: CredentialFile? = nil
     ) throws(SystemError) -> ClusterProbe {
         var probe = ClusterProbe(
-            question, deadline: SystemClocks.monotonic + timeout, instance: ClientInstance(try SystemRandom.next()),
+            question, deadline: SystemClocks.monotonic + timeout, answerTime: answerTime ?? timeout,
+            instance: ClientInstance(try SystemRandom.next()),
             certificates: certificates, credential: credential,
             loop: try ConnectionLoop(maxConnections: maxTargets))
+        probe.loop.lookupTimeout = timeout
+        var line = StatusLine()
+        defer { line.clear() }
         for endpoint in endpoints { probe.dialOnce(endpoint, .named) }
         while let end = probe.waitEnd, SystemClocks.monotonic < end {
-            try probe.loop.wait(until: min(end, probe.nextRedial), into: &probe.events)
+            let pendingLookup = probe.targets.first { $0.dialedAt == nil && !$0.isDone }?.endpoint
+            if let pendingLookup { line.update { "waiting for the name server to resolve \(pendingLookup)" } }
+            let nextUpdate = pendingLookup == nil ? .never : line.nextUpdate
+            try probe.loop.wait(until: min(end, probe.nextRedial, nextUpdate), into: &probe.events)
+            for index in probe.targets.indices { probe.startClockIfResolved(index) }
             for index in probe.events.indices { probe.handle(probe.events[index]) }
             if SystemClocks.monotonic >= probe.nextRedial { probe.dial(endpoints[0], .named) }
             guard question.asksAllAddresses else { continue }
@@ -157,8 +178,15 @@ package struct ClusterProbe: ~Copyable {
             let hasFailed = failures.contains { $0.address == endpoint.description }
             return !hasFailed && !targets.contains { $0.endpoint == endpoint && $0.isDone }
         }
-        let all = failures + silent.map { EndpointFailure.silence(at: $0.description) }
+        let all = failures + silent.map { failure(ofSilent: $0) }
         return CommandError(denial ?? Refusal(all, endpointCount: asked.count, areDefault: areDefault))
+    }
+
+    private func failure(ofSilent endpoint: Endpoint) -> EndpointFailure {
+        guard targets.contains(where: { $0.endpoint == endpoint && $0.dialedAt == nil }) else {
+            return .silence(at: endpoint.description)
+        }
+        return EndpointFailure(.unresolved, at: endpoint.description, "the name server does not answer")
     }
 
     /// How many connections were dialed, to the endpoints and to the addresses of their names.
@@ -175,10 +203,11 @@ package struct ClusterProbe: ~Copyable {
 
     /// When a silent lone endpoint is dialed again. It may be a load balancer, which then chooses another node.
     private var nextRedial: MonotonicTime {
-        guard question == .statusOfMembers, let last = targets.last, targets.count < Self.maxDialsOfLoneEndpoint,
+        guard question == .statusOfMembers, let last = targets.last, let dialedAt = last.dialedAt,
+            targets.count < Self.maxDialsOfLoneEndpoint,
             nodes.isEmpty, targets.allSatisfy({ $0.endpoint == last.endpoint })
         else { return .never }
-        return last.dialedAt + Self.redialDelay
+        return dialedAt + Self.redialDelay
     }
 
     /// The ``error(areDefault:)``, if waiting cannot help: a setting is wrong, or nothing listens at the default
@@ -192,8 +221,12 @@ package struct ClusterProbe: ~Copyable {
 
     /// When to stop waiting; nil if no answer is missing.
     private var waitEnd: MonotonicTime? {
-        guard let last = targets.lazy.filter({ !$0.isDone }).map(\.answerDeadline).max() else { return nil }
-        return nodes.isEmpty && clusters.isEmpty ? deadline : min(deadline, last)
+        let hasAnswer = !nodes.isEmpty || !clusters.isEmpty
+        let ends = targets.lazy.filter { !$0.isDone }.map { [answerTime] target in
+            let ownEnd = target.dialedAt.map { $0 + answerTime } ?? .never
+            return hasAnswer ? min(ownEnd, target.answerDeadline) : ownEnd
+        }
+        return ends.max().map { min(deadline, $0) }
     }
 
     private mutating func dialOnce(_ endpoint: Endpoint, _ origin: Origin) {
@@ -202,15 +235,21 @@ package struct ClusterProbe: ~Copyable {
 
     private mutating func dial(_ endpoint: Endpoint, _ origin: Origin) {
         guard let connection = loop.dial(endpoint, security: certificates?.nextConnection()) else { return }
-        let now = SystemClocks.monotonic
         targets.append(
             Target(
-                endpoint: endpoint, origin: origin, connection: connection, dialedAt: now,
-                answerDeadline: clusters.isEmpty ? now + Self.connectTimeout : targets[0].answerDeadline))
+                endpoint: endpoint, origin: origin, connection: connection,
+                answerDeadline: clusters.isEmpty ? .never : targets[0].answerDeadline))
+        startClockIfResolved(targets.count - 1)
+    }
+
+    private mutating func startClockIfResolved(_ index: Int) {
+        guard targets[index].dialedAt == nil, !loop.isResolving(targets[index].connection) else { return }
+        let now = SystemClocks.monotonic
+        targets[index].dialedAt = now
+        if clusters.isEmpty { targets[index].answerDeadline = now + Self.connectTimeout }
     }
 
     private mutating func handle(_ event: LoopEvent) {
-
         switch event {
         case .connected(let connection):
             guard let index = index(of: connection) else { return }
@@ -219,7 +258,7 @@ package struct ClusterProbe: ~Copyable {
             }
             // The handshake and the request take a round trip each, and connecting took one.
             let now = SystemClocks.monotonic
-            let answerDeadline = now + (now - targets[index].dialedAt) * 3 + Self.answerTimeout
+            let answerDeadline = now + (now - (targets[index].dialedAt ?? now)) * 3 + Self.answerTimeout
             // After the first answer, a shorter deadline holds for all endpoints.
             targets[index].answerDeadline =
                 clusters.isEmpty ? answerDeadline : min(answerDeadline, targets[index].answerDeadline)

@@ -50,17 +50,19 @@ extension ClusterStatus {
         let endpoints = try arguments.endpoints()
         let deadline = SystemClocks.monotonic + (try arguments.timeout())
         // An election takes less than a second, and an answer from a distant node a few round trips.
-        let (electionEnd, answerEnd) = (SystemClocks.monotonic + .seconds(1), SystemClocks.monotonic + .seconds(3))
+        let electionEnd = SystemClocks.monotonic + .seconds(1)
+        let answerEnd = isAccepted == nil ? deadline : min(deadline, SystemClocks.monotonic + .seconds(3))
         var refused: [Endpoint] = []
         var lastError: CommandError?
         var errors = endpoints.map { (address: $0.description, error: LinkError.noAnswer) }
         while true {
-            let remaining = (isAccepted == nil ? deadline : min(deadline, answerEnd)) - SystemClocks.monotonic
+            let remaining = answerEnd - SystemClocks.monotonic
             guard remaining > .zero else {
                 guard refused.isEmpty else { throw .uninitialized(refused, of: endpoints) }
                 throw lastError ?? CommandError(.unreachable, "no node answers")
             }
-            let probe = try ClusterProbe.askOrFail(.statusOfMembers, at: endpoints, within: remaining)
+            let probe = try ClusterProbe.askOrFail(
+                .statusOfMembers, at: endpoints, within: deadline - SystemClocks.monotonic, answerTime: remaining)
             if let mistake = probe.mistake(areDefault: arguments.hasDefaultEndpoints) { throw mistake }
             // A node that refuses the connection has said why.
             let isRefused = probe.failures.contains { $0.cause.hasReachedNode && $0.cause != .notReady }

@@ -29,6 +29,7 @@ extension ConnectionLoop {
             setAddresses(slot, addresses)
             connectDeferringEvents(slot)
         } else if startLookup(endpoint) {
+            if let lookupTimeout { setDeadline(id, in: lookupTimeout) }
             scheduleAlternative(slot)
         } else {
             releaseConnection(slot)
@@ -59,6 +60,11 @@ extension ConnectionLoop {
             let known = Endpoint(endpoint).flatMap(addressCache.knownAddresses) ?? []
             return known.count > 1 ? known.compactMap(\.text) : [endpoint]
         }
+    }
+
+    /// Whether a dial still waits for the lookup of its name.
+    package func isResolving(_ connection: ConnectionID) -> Bool {
+        table.slot(of: connection).map { table[$0].phase == .resolving } ?? false
     }
 
     /// Where the dial of a client's connection has led. Nil if its endpoint is no name.
@@ -103,6 +109,7 @@ extension ConnectionLoop {
                 isExpected = true
                 switch answer.result {
                 case .success(let addresses):
+                    if lookupTimeout != nil { setDeadline(table.id(at: slot), in: dialTimeout) }
                     setAddresses(slot, addresses)
                     connectToNextAddress(slot, after: nil, &events)
                 case .failure:

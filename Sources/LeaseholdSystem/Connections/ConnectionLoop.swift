@@ -72,6 +72,8 @@ package struct ConnectionLoop: ~Copyable {
     package internal(set) var lastResolutionError: ResolutionError?
     /// The time limit for establishing an outgoing connection.
     package var dialTimeout = ConnectionTimeouts.dial
+    /// The time limit for the lookup of a name, before the ``dialTimeout`` begins. Nil: the lookup is part of the dial.
+    package var lookupTimeout: Nanoseconds?
     /// The time limit from accepting a connection to the end of its TLS handshake.
     package var handshakeTimeout = ConnectionTimeouts.dial
     /// The time limit for the other side to close after this side did.

@@ -121,13 +121,14 @@ extension Subcommand {
                 .notFound,
                 "there is no credential \(number), or it was revoked before; leasehold credential list shows all")
         }
-        let others = try nodesBehind(index, at: arguments.endpoints(), within: session.remaining)
+        let nodes = try ClusterProbe.waitUntilApplied(
+            index, at: try arguments.endpoints(), within: try arguments.timeout())
         let result = JSON.object([
-            ("id", .decimalString(number)), ("unconfirmed_nodes", .array(others.map { .number($0.rawValue) })),
+            ("id", .decimalString(number)), ("unconfirmed_nodes", .array(nodes.missing.map { .number($0.rawValue) })),
         ])
         let done = "credential \(number) is revoked"
-        try arguments.output.write(result, done: done) { others.isEmpty ? "\(done) on all nodes\n" : "\(done)\n" }
-        guard others.isEmpty else { throw .unconfirmed(done, by: others) }
+        try arguments.output.write(result, done: done) { nodes.isComplete ? "\(done) on all nodes\n" : "\(done)\n" }
+        guard nodes.isComplete else { throw .unconfirmed(done, by: nodes.missing) }
         return 0
     }
 
@@ -136,25 +137,6 @@ extension Subcommand {
         var bits: [UInt8] = []
         for _ in 0..<4 { bits.append(uint64: try CommandError.randomBits()) }
         return CredentialFile.secretPrefix + base64ForURLs(bits)
-    }
-
-    /// Waits until the nodes that answer have applied an entry. Returns the other nodes.
-    private static func nodesBehind(
-        _ index: LogIndex, at endpoints: [Endpoint], within timeout: Nanoseconds
-    ) throws(CommandError) -> [NodeID] {
-        let end = SystemClocks.monotonic + timeout
-        while true {
-            let remaining = max(end - SystemClocks.monotonic, .milliseconds(1))
-            do throws(SystemError) {
-                let nodes = try ClusterProbe.statuses(from: endpoints, within: remaining)
-                let newest = nodes.max { $0.applied < $1.applied }
-                let current = nodes.filter { $0.applied >= index }.map(\.identity.node)
-                if current.count == nodes.count || SystemClocks.monotonic >= end {
-                    return (newest?.members ?? []).map(\.node).filter { !current.contains($0) }
-                }
-            } catch { throw CommandError(error) }
-            SystemClocks.sleep(.milliseconds(20))
-        }
     }
 }
 

@@ -149,8 +149,9 @@ extension Subcommand {
             arguments.output.warn("\(identity) had no rights; compare its spelling with leasehold rule list")
         }
         let index = try session.get(identity, stale: false).metadata.index
-        let nodes = try ClusterProbe.waitUntilApplied(index, from: try arguments.endpoints())
         let credentials = try session.readCredentials().filter { $0.creator == identity }.map(\.id.description)
+        let nodes = try ClusterProbe.waitUntilApplied(
+            index, at: try arguments.endpoints(), within: try arguments.timeout())
         let result = JSON.object([
             ("identity", .string(identity)), ("blocked", .bool(true)),
             ("confirmed_nodes", .array(nodes.applied.map { .number($0.rawValue) })),
@@ -158,9 +159,10 @@ extension Subcommand {
             ("created_credentials", .array(credentials.map { .string($0) })),
         ])
         try arguments.output.write(result, done: "\(identity) is blocked") {
+            let applied = nodes.applied.map(\.description).joined(separator: ", ")
             var fields = [
                 ("identity", identity), ("blocked", "yes"),
-                ("enforced", "by node \(nodes.applied.map(\.description).joined(separator: ", "))"),
+                ("enforced", nodes.applied.isEmpty ? "no node has confirmed it" : "by node \(applied)"),
             ]
             if !nodes.missing.isEmpty {
                 let missing = nodes.missing.map(\.description).joined(separator: ", ")
@@ -172,7 +174,7 @@ extension Subcommand {
             }
             return fieldTable(fields)
         }
-        guard nodes.missing.isEmpty else { throw .unconfirmed("\(identity) is blocked", by: nodes.missing) }
+        guard nodes.isComplete else { throw .unconfirmed("\(identity) is blocked", by: nodes.missing) }
         return 0
     }
 

@@ -25,24 +25,33 @@ extension ClusterProbe {
         return probe.nodes.map(\.status).sorted { $0.identity.node < $1.identity.node }
     }
 
-    /// Waits until all reachable nodes have applied an entry, at most three seconds.
-    /// - Returns: The nodes that have applied it, and the others.
-    package static func waitUntilApplied(
-        _ index: LogIndex, from endpoints: [Endpoint]
-    ) throws(CommandError) -> (applied: [NodeID], missing: [NodeID]) {
-        let deadline = SystemClocks.monotonic + .seconds(3)
-        while true {
-            let statuses: [NodeStatus]
-            do throws(SystemError) {
-                statuses = try Self.statuses(from: endpoints, within: deadline - SystemClocks.monotonic)
-            } catch { throw CommandError(error) }
-            let applied = statuses.filter { $0.applied >= index }.map(\.identity.node)
-            if applied.count == statuses.count || SystemClocks.monotonic >= deadline {
-                let members = statuses.max { $0.applied < $1.applied }?.members.map(\.node) ?? []
-                return (applied, members.filter { !applied.contains($0) })
-            }
-            SystemClocks.sleep(.milliseconds(20))
+    /// Which nodes have confirmed that they have applied an entry.
+    struct Confirmation {
+        var applied: [NodeID] = []
+        /// The other members. Empty if no node has answered, because only the nodes know the members.
+        var missing: [NodeID] = []
+
+        var isComplete: Bool { !applied.isEmpty && missing.isEmpty }
+    }
+
+    /// Waits until some node answers, and all nodes that answer have applied an entry, or until the timeout.
+    static func waitUntilApplied(
+        _ index: LogIndex, at endpoints: [Endpoint], within timeout: Nanoseconds
+    ) throws(CommandError) -> Confirmation {
+        let deadline = SystemClocks.monotonic + timeout
+        var confirmation = Confirmation()
+        while SystemClocks.monotonic < deadline {
+            let probe = try askOrFail(.statusOfMembers, at: endpoints, within: deadline - SystemClocks.monotonic)
+            let statuses = probe.nodes.map(\.status)
+            // A later round may have too little time to hear a node again.
+            let applied = confirmation.applied + statuses.filter { $0.applied >= index }.map(\.identity.node)
+            let members = statuses.max { $0.applied < $1.applied }?.members.map(\.node) ?? confirmation.missing
+            confirmation.applied = Set(applied).sorted()
+            confirmation.missing = members.filter { !applied.contains($0) }
+            if !statuses.isEmpty, statuses.allSatisfy({ $0.applied >= index }) { break }
+            SystemClocks.sleep(.milliseconds(statuses.isEmpty ? 200 : 20))
         }
+        return confirmation
     }
 
     /// Returns the status of one node; nil if it reports none in time.

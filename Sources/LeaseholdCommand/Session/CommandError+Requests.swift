@@ -38,11 +38,14 @@ extension CommandError {
     }
 
     /// A change of rights is committed, but some nodes may not have applied it.
+    /// - Parameter nodes: Empty if no node has answered.
     static func unconfirmed(_ change: String, by nodes: [NodeID]) -> CommandError {
-        CommandError(
+        let list = nodes.map(\.description).joined(separator: ", ")
+        let silence = nodes.isEmpty ? "no node has confirmed it" : "node \(list) has not confirmed it"
+        return CommandError(
             .outcomeUnknown,
-            "\(change), but node \(nodes.map(\.description).joined(separator: ", ")) has not confirmed it. If it runs, it may "
-                + "answer reads of that client until it has caught up; see leasehold status")
+            "\(change), but \(silence). A node that runs may answer reads of that client until it has caught up; see "
+                + "leasehold status")
     }
 
     /// The client rejected the request before sending it.

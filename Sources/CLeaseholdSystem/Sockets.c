@@ -104,7 +104,10 @@ int32_t leasehold_resolve(
     int failure = look_up(host, port, 0, &found);
     if (failure != 0) {
         snprintf(reason, reason_size, "%s", gai_strerror(failure));
-        return -1;
+#ifdef EAI_NODATA
+        if (failure == EAI_NODATA) return 0;
+#endif
+        return failure == EAI_NONAME ? 0 : -1;
     }
     // The families alternate, because a firewall may drop one of them (RFC 8305).
     int32_t count = 0;

@@ -83,14 +83,26 @@ extension Subcommand {
     }
 
     /// A restore would take a voter from a working cluster, and start a second one beside it.
+    ///
+    /// After a disaster, nodes are silent, or their names are gone. But a name server that does not answer may hide a
+    /// working cluster.
     private static func requireNoLeader(among declaration: Declaration) throws(CommandError) {
+        let lookupTime = Nanoseconds.seconds(30)
+        let answerTime = Nanoseconds.seconds(2)
         let addresses = (declaration.list.nodes + [declaration.own]).compactMap { Endpoint($0.clientAddress) }
-        let statuses = (try? ClusterProbe.statuses(from: addresses, within: .seconds(2))) ?? []
-        guard let status = statuses.first(where: \.isUpToDate) else { return }
+        let probe = try ClusterProbe.askOrFail(
+            .statusOfMembers, at: addresses, within: lookupTime + answerTime, answerTime: answerTime)
+        if let status = probe.nodes.map(\.status).first(where: \.isUpToDate) {
+            throw CommandError(
+                .usage,
+                "nothing was restored: the node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a "
+                    + "leader. With --force this node starts a second cluster, which the other nodes do not join")
+        }
+        guard let unresolved = addresses.first(where: { probe.isUnresolved($0) }) else { return }
         throw CommandError(
-            .usage,
-            "nothing was restored: the node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a "
-                + "leader. With --force this node starts a second cluster, which the other nodes do not join")
+            .unreachable,
+            "nothing was restored: no name server has answered for \(unresolved), so the old cluster may "
+                + "still be working. Repair the lookup of that name, or stop all old nodes and use --force")
     }
 
     private static func quarantine(_ arguments: Arguments) throws(CommandError) -> Nanoseconds {

@@ -189,6 +189,9 @@ package struct ClusterProbe: ~Copyable {
         return EndpointFailure(.unresolved, at: endpoint.description, "the name server does not answer")
     }
 
+    /// Whether the lookup of an endpoint has failed without saying that its name is gone, so that a node may be behind it.
+    func isUnresolved(_ endpoint: Endpoint) -> Bool { !loop.hasLookedUp(endpoint) }
+
     /// How many connections were dialed, to the endpoints and to the addresses of their names.
     var dialCount: Int { targets.count }
 

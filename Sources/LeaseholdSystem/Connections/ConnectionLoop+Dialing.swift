@@ -67,6 +67,9 @@ extension ConnectionLoop {
         table.slot(of: connection).map { table[$0].phase == .resolving } ?? false
     }
 
+    /// Whether the addresses of an endpoint are known, or it is known to have none.
+    package func hasLookedUp(_ endpoint: Endpoint) -> Bool { !endpoint.isName || addressCache.hasAnswer(for: endpoint) }
+
     /// Where the dial of a client's connection has led. Nil if its endpoint is no name.
     package func resolvedName(of connection: ConnectionID) -> ResolvedName? {
         table.slot(of: connection).flatMap { table[$0].resolvedName }
@@ -102,7 +105,10 @@ extension ConnectionLoop {
         for answer in resolver.takeAnswers() {
             addressCache.endLookup(answer.endpoint, found: try? answer.result.get())
             if lastResolutionError?.endpoint == answer.endpoint { lastResolutionError = nil }
-            if case .failure(let error) = answer.result { lastResolutionError = error }
+            if case .failure(let error) = answer.result {
+                lastResolutionError = error
+                if error.isNameMissing { addressCache.recordMissing(answer.endpoint) }
+            }
             var isExpected = false
             for slot in 0..<table.initializedCount
             where table[slot].phase == .resolving && table[slot].dial?.endpoint == answer.endpoint {

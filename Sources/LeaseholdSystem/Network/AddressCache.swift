@@ -14,6 +14,8 @@ struct AddressCache {
         var unusedResult: (addresses: [SocketAddress], at: MonotonicTime)?
         /// The result of the last successful lookup, however old.
         var knownAddresses: [SocketAddress]?
+        /// Whether a lookup has reported that the name has no address.
+        var isMissing = false
         var rotation: AddressRotation
     }
 
@@ -51,6 +53,16 @@ struct AddressCache {
         guard let position = index(of: endpoint) else { return }
         entries[position].isLookupPending = false
         if let addresses { entries[position].knownAddresses = addresses }
+    }
+
+    /// Records that the name is reported to have no address.
+    mutating func recordMissing(_ endpoint: Endpoint) {
+        if let position = index(of: endpoint) { entries[position].isMissing = true }
+    }
+
+    /// Whether any lookup has found addresses, or has reported that there are none.
+    func hasAnswer(for endpoint: Endpoint) -> Bool {
+        index(of: endpoint).map { entries[$0].knownAddresses != nil || entries[$0].isMissing } ?? false
     }
 
     /// Returns the addresses to use while a name does not resolve.

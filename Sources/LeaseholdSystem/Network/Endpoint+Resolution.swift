@@ -17,6 +17,8 @@ package struct ResolutionError: Error, Hashable, Sendable, CustomStringConvertib
     package let endpoint: Endpoint
     /// The description by the system's resolver.
     package let reason: String
+    /// Whether the name is reported to have no address. Otherwise it may have one.
+    package var isNameMissing = false
 
     /// `db.example:7401: Name or service not known`.
     package var description: String { "\(endpoint): \(reason)" }
@@ -72,7 +74,9 @@ extension Endpoint {
         var found = [leasehold_address](repeating: leasehold_address(), count: Int(leasehold_addresses_max))
         var reason = [CChar](repeating: 0, count: 128)
         let count = unsafe leasehold_resolve(host, port, &found, Int32(found.count), &reason, reason.count)
-        guard count > 0 else { throw ResolutionError(endpoint: self, reason: decodeCString(reason)) }
+        guard count > 0 else {
+            throw ResolutionError(endpoint: self, reason: decodeCString(reason), isNameMissing: count == 0)
+        }
         return found.prefix(Int(count)).map { SocketAddress(raw: $0) }
     }
 }

@@ -153,7 +153,7 @@ final class GatewayHarness: GatewayDriver {
     func queuedBytes(for id: ConnectionID) -> Int { connections[id.slot].unreadBytes }
     func reportRefusal(of address: String, _ reason: String) { refusals.append(reason) }
     func scheduleTurn(of client: Int) {}
-    func isPrivate(_ id: ConnectionID) -> Bool { true }
+    func isPrivate(_ id: ConnectionID) -> Bool { connections[id.slot].isOpen }
     func drawBits() -> UInt64 { 1 }
     func processMetrics() -> MetricsPage { metrics }
     var dialFailure: String? { nil }

@@ -22,6 +22,8 @@ struct GatewayConnection {
     var id: ConnectionID?
     /// The address of the client, as a label.
     var address = ""
+    /// Whether nobody on the network can read its data. The driver no longer knows that after the connection has closed.
+    var isPrivate = false
     /// What the certificate of the client proves, or why it proves nothing. Nil without TLS.
     var certificate: Result<Identity, HTTPError>?
     var validity: CertificateValidity?

@@ -21,7 +21,7 @@ extension GatewayCore {
     /// The caller of a request. Nil without TLS and without a credential: the caller is as anonymous as the gateway.
     func caller(of request: HTTPRequest, on id: ConnectionID) throws(HTTPError) -> GatewayConnection.Caller? {
         if let secret = try request.credential() {
-            guard driver.isPrivate(id) else {
+            guard connections[id.slot].isPrivate else {
                 throw HTTPError(
                     .tlsRequired,
                     "others on the network could read the credential: revoke it, and send the next one over TLS")

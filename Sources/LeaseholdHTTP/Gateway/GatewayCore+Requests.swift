@@ -18,6 +18,7 @@ extension GatewayCore {
         connections[id.slot] = GatewayConnection()
         connections[id.slot].id = id
         connections[id.slot].address = address.isEmpty ? "http" : address
+        connections[id.slot].isPrivate = settings.policy.isEncrypted || driver.isPrivate(id)
         connections[id.slot].idleSince = now
         connections[id.slot].lastReadAt = now
         if settings.policy.isEncrypted {

@@ -8,7 +8,9 @@ internal import Raft
 /// Every node applies every entry, and replays its log at a start. So an entry counts only at the leader that has
 /// appended it, and the sum over all nodes counts nothing twice.
 struct ReplicaMetrics: Sendable {
-    var leaderChanges: UInt64 = 0
+    private(set) var leaderChanges: UInt64 = 0
+    /// The term of the last leader that was counted.
+    private var countedTerm: Term?
     private var grants: UInt64 = 0
     private var renewals: UInt64 = 0
     private var futureClaims: UInt64 = 0
@@ -22,6 +24,13 @@ struct ReplicaMetrics: Sendable {
     private var renewalMargin = DurationHistogram()
     private var expiryLag = DurationHistogram()
     private var commitTime = DurationHistogram()
+
+    /// Counts the leader of a term once, however often this node loses it and finds it again.
+    mutating func recordLeader(in term: Term) {
+        guard term != countedTerm else { return }
+        countedTerm = term
+        leaderChanges &+= 1
+    }
 
     mutating func countRefusal(_ code: String) {
         if let index = refusals.firstIndex(where: { $0.code == code }) {

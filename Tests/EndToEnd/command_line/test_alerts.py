@@ -165,3 +165,18 @@ def test_quarantine_is_a_planned_outage(stage):
     cluster.line.value(None, "backup", "restore", backup, *flags, "--quarantine", "1h")
     cluster.start()
     expect_outage(cluster, query, "(quarantine)", is_planned=True)
+
+
+def test_restore_beside_a_working_cluster_is_critical(stage):
+    cluster = DeclaredCluster(stage, machines=3)
+    query = monitor(cluster)
+    backup = f"{stage.directory}/backup"
+    cluster.line.value(None, "backup", "save", backup)
+    leader = cluster.leader()
+    node = next(node for node in cluster.declared if node is not leader)
+    stop(node)
+    flags = ["--data", node.data, "--nodes", cluster.endpoints, "--node-name", node.client_address]
+    cluster.line.value(None, "backup", "restore", backup, *flags, "--tls", f"{cluster.certificates}/node-{node.host}", "--force")
+    node.start()
+    wait_for(lambda: query('ALERTS{alertname="LeaseholdTwoClusters", alertstate="firing"}'), 180, "a critical alert", 1)
+    cluster.destroy()

@@ -42,6 +42,17 @@ tests:
         exp_samples: [{labels: "{}", value: 4}]
   - interval: 1m
     input_series:
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x19 1x20}
+      # In a correct restore, an old node without a leader reports the problem until it joins.
+      - {series: 'leasehold_problems{job="leasehold", instance="2", code="restore_conflict"}', values: 1x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdTwoClusters, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdTwoClusters", alertstate="firing", severity="critical"})
+        eval_time: 22m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'up{job="leasehold"}', values: 1x40}
       - {series: 'leasehold_raft_term{job="leasehold"}', values: 2x19 stale}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdNodeDown, exp_alerts: []}]

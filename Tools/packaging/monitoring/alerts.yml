@@ -13,6 +13,16 @@ groups:
         annotations:
           summary: "The cluster grants no new leases, or Prometheus cannot scrape its leader."
           description: "leasehold status names the cause, such as a lost majority, full or hung disks, expired certificates or a quarantine."
+      # A correct restore has no second leader. Without the problem, two leaders are only a matter of scrape times.
+      - alert: LeaseholdTwoClusters
+        expr: >-
+          count by (job) (leasehold_raft_is_leader == 1) > 1
+          and max by (job) (leasehold_problems{code="restore_conflict"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "A restored cluster runs beside another cluster, so new clients fail with wrong_cluster."
+          description: "Run leasehold status for each node, and follow 'If the restore was a mistake' in the manual."
       - alert: LeaseholdNodeDown
         expr: up{job=~"leasehold.*"} unless leasehold_raft_term
         for: 2m

@@ -138,6 +138,24 @@ final class ClusterProbeTests: XCTestCase {
         assertThrows(CommandError.self) { _ = try ClusterProbe.statusesOfSingleCluster([named, learnt]) }
     }
 
+    func testSilenceIsNoConfirmation() throws {
+        let silent = try StatusNode { _ in nil }
+        XCTAssertFalse(
+            try ClusterProbe.waitUntilApplied(.zero, at: [silent.endpoint], within: .milliseconds(1)).isComplete)
+        silent.stop()
+    }
+
+    func testMemberThatIsDownIsNamedBesideThoseThatConfirm() throws {
+        let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
+        let gone = listener.endpoint
+        _ = consume listener
+        let node = try StatusNode { Self.status(3, at: $0, knowing: [(2, gone)]) }
+        let nodes = try ClusterProbe.waitUntilApplied(.zero, at: [node.endpoint], within: .seconds(20))
+        XCTAssertEqual(nodes.applied, [NodeID(3)])
+        XCTAssertEqual(nodes.missing, [NodeID(2)])
+        node.stop()
+    }
+
     func testSilentNodesDoNotExceedTheTimeout() throws {
         let silent = try StatusNode { _ in nil }
         XCTAssertEqual(try ClusterProbe.statuses(from: [silent.endpoint], within: .milliseconds(1)), [])

@@ -26,16 +26,16 @@ extension ClusterProbe {
     }
 
     /// Which nodes have confirmed that they have applied an entry.
-    struct Confirmation {
-        var applied: [NodeID] = []
+    package struct Confirmation {
+        package var applied: [NodeID] = []
         /// The other members. Empty if no node has answered, because only the nodes know the members.
-        var missing: [NodeID] = []
+        package var missing: [NodeID] = []
 
-        var isComplete: Bool { !applied.isEmpty && missing.isEmpty }
+        package var isComplete: Bool { !applied.isEmpty && missing.isEmpty }
     }
 
     /// Waits until some node answers, and all nodes that answer have applied an entry, or until the timeout.
-    static func waitUntilApplied(
+    package static func waitUntilApplied(
         _ index: LogIndex, at endpoints: [Endpoint], within timeout: Nanoseconds
     ) throws(CommandError) -> Confirmation {
         let deadline = SystemClocks.monotonic + timeout

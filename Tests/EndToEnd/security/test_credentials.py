@@ -17,7 +17,7 @@ from harness.client import Closed, Connection
 from harness.cluster import Cluster
 from harness.command_line import CommandLine, check_documented
 from harness.connections import MINUTE, greet
-from harness.gateway import API, Caller
+from harness.gateway import API, Caller, paused
 from harness.secure_cluster import SecureCluster
 from harness.timing import wait_for
 from harness.workload import SDKLoad
@@ -287,6 +287,20 @@ def test_lease_of_a_revoked_credential_runs_to_its_deadline(cluster):
     cluster.admin.value(None, "credential", "revoke", identifier)
     worker.failure(77, "unauthenticated", "renew", "jobs/kept", "--claim", claim)
     assert cluster.admin.value(None, "get", "jobs/kept")["holders"][0]["claim"] == claim, "holder after the revocation"
+
+
+@pytest.mark.nightly
+def test_releases_take_effect_although_their_connections_have_closed(cluster, secret):
+    """A turn serves fewer requests than this, so the others wait until their connections are gone."""
+    node = cluster.leader()
+    callers = [Caller(node.http_address, tls=trust_of(cluster), credential=secret) for _ in range(300)]
+    leases = [caller.post("acquire", name=f"jobs/closed/{number}", ttl="1h") for number, caller in enumerate(callers)]
+    with paused(node):
+        for caller, lease in zip(callers, leases):
+            caller.send("POST", API + "release", {"name": lease["name"], "claim": lease["claim"]})
+            caller.connection.close()
+    wait_for(lambda: not cluster.admin.value(None, "list", "jobs/closed/"), 30, "all releases")
+    assert "could read" not in pathlib.Path(node.log).read_text()
 
 
 # Nodes that lag

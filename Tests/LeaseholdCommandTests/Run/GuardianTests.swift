@@ -52,6 +52,12 @@ final class GuardianTests: XCTestCase {
             }
         }
 
+        /// Waits for the end of the command, and returns the message that follows when all its processes have ended.
+        func end() -> GuardianMessage? {
+            XCTAssertEqual(next(), .commandEnded(inForeground: false))
+            return next()
+        }
+
         /// Lets the guardian exit, and waits for that.
         func dismiss() throws {
             channel.send(RunnerMessage.dismiss.bytes)
@@ -83,7 +89,7 @@ final class GuardianTests: XCTestCase {
     func testExitStatusAndEnvironmentArePassedOn() throws {
         let guardian = try Started("echo \"$LEASE_TOKEN\" > token; exit 3")
         try guardian.started()
-        XCTAssertEqual(guardian.next(), .ended(.exited(3), .finished))
+        XCTAssertEqual(guardian.end(), .ended(.exited(3), .finished))
         XCTAssertEqual(try guardian.word("token"), "7 8")
         try guardian.dismiss()
     }
@@ -99,7 +105,7 @@ final class GuardianTests: XCTestCase {
         XCTAssertTrue(try guardian.isAlive("near"))
         guardian.channel.send(RunnerMessage.leaseEnds(by: .zero).bytes)
         try guardian.started()
-        XCTAssertEqual(guardian.next(), .ended(.killed(signal: 9), .lease))
+        XCTAssertEqual(guardian.end(), .ended(.killed(signal: 9), .lease))
         XCTAssertFalse(try guardian.isAlive("far"))
         XCTAssertFalse(try guardian.isAlive("near"))
         try guardian.dismiss()
@@ -123,7 +129,7 @@ final class GuardianTests: XCTestCase {
             echo $! > far; exit 5
             """)
         try guardian.started()
-        XCTAssertEqual(guardian.next(), .ended(.exited(5), .finished))
+        XCTAssertEqual(guardian.end(), .ended(.exited(5), .finished))
         XCTAssertEqual(try FileSystem.readAll("\(guardian.directory)/finished"), Array("yes\n".utf8))
         XCTAssertFalse(try guardian.isAlive("far"))
         try guardian.dismiss()
@@ -134,7 +140,7 @@ final class GuardianTests: XCTestCase {
         let guardian = try Started("sleep 1000")
         guardian.channel.send(RunnerMessage.signal(number: Signal.terminate.number).bytes)
         try guardian.started()
-        XCTAssertEqual(guardian.next(), .ended(.killed(signal: 15), .finished))
+        XCTAssertEqual(guardian.end(), .ended(.killed(signal: 15), .finished))
         try guardian.dismiss()
     }
 
@@ -143,7 +149,7 @@ final class GuardianTests: XCTestCase {
         _ = try guardian.word("ready")
         guardian.channel.send(RunnerMessage.signal(number: Signal.user1.number).bytes)
         try guardian.started()
-        XCTAssertEqual(guardian.next(), .ended(.exited(9), .finished))
+        XCTAssertEqual(guardian.end(), .ended(.exited(9), .finished))
         try guardian.dismiss()
     }
 }

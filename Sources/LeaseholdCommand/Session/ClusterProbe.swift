@@ -189,8 +189,12 @@ package struct ClusterProbe: ~Copyable {
         return EndpointFailure(.unresolved, at: endpoint.description, "the name server does not answer")
     }
 
-    /// Whether the lookup of an endpoint has failed without saying that its name is gone, so that a node may be behind it.
-    func isUnresolved(_ endpoint: Endpoint) -> Bool { !loop.hasLookedUp(endpoint) }
+    /// Whether a lookup may have hidden a node: it has failed without saying that the name is gone, or it has ended too
+    /// late to leave the node its time to answer.
+    func isUnresolved(_ endpoint: Endpoint) -> Bool {
+        let dialedAt = targets.first { $0.endpoint == endpoint }?.dialedAt ?? .never
+        return !loop.hasLookedUp(endpoint) || dialedAt > deadline - answerTime
+    }
 
     /// How many connections were dialed, to the endpoints and to the addresses of their names.
     var dialCount: Int { targets.count }

@@ -6,7 +6,9 @@ internal import Raft
 /// The membership changes of a leader.
 extension Automation {
     mutating func updateTimers(_ raft: borrowing RaftNode, _ context: AutomationContext) {
-        if raft.isLeader, context.isReady { return timers.sample(raft.peers, in: raft.term, now: context.now) }
+        if raft.isLeader, context.isReady {
+            return timers.sample(raft.peers, sending: context.snapshots, in: raft.term, now: context.now)
+        }
         // A leader that has restarted may win the next election, so a node without timers takes those of any member.
         for member in context.membership.members {
             let isWatching = context.isReady && member.id == context.leader

@@ -72,7 +72,11 @@ struct Automation: Sendable {
         _ state: AutomationStatus.State, _ message: String, isLogged: Bool = true, now: MonotonicTime,
         _ output: inout TurnOutput
     ) {
-        if message != self.message { nextLog = now + AutomationTimes.firstLogDelay }
+        // The figures of a learner that catches up change all the time.
+        func words(_ text: String) -> [UInt8] { text.utf8.filter { !$0.isDigit } }
+        if message != self.message, words(message) != words(self.message) {
+            nextLog = now + AutomationTimes.firstLogDelay
+        }
         (self.state, self.message) = (state, message)
         guard isLogged, state != .idle, now >= nextLog else { return }
         nextLog = now + AutomationTimes.logInterval

@@ -33,6 +33,7 @@ struct AutomationContext {
     let condition: NodeCondition
     let checkpoints: [StateCheckpoint]
     let rights: ClusterRights
+    let snapshots: OutgoingSnapshots
     /// Nil unless the cluster was restored from a backup.
     let restore: NodeReport.Restore?
 

@@ -12,6 +12,7 @@ struct MemberTimers: Sendable {
         let id: NodeID
         let lastAt: MonotonicTime?
         let unanswered: Nanoseconds
+        let catchUp: CatchUp
     }
 
     /// The maximum time per sample. A node that was paused has observed nothing.
@@ -28,8 +29,13 @@ struct MemberTimers: Sendable {
     /// For how long a member has not answered this leader in this term.
     func unanswered(_ id: NodeID) -> Nanoseconds { contacts.first { $0.id == id }?.unanswered ?? .zero }
 
+    /// How a member has been catching up with this leader.
+    func catchUp(of id: NodeID) -> CatchUp { contacts.first { $0.id == id }?.catchUp ?? CatchUp() }
+
     /// Counts the time since the last call, in a leader that reaches a majority.
-    mutating func sample(_ peers: [PeerProgress], in term: Term, now: MonotonicTime) {
+    mutating func sample(
+        _ peers: [PeerProgress], sending snapshots: OutgoingSnapshots, in term: Term, now: MonotonicTime
+    ) {
         let step = term == self.term ? min(now - sampledAt, Self.maxStep) : .zero
         if term != self.term { (self.term, contacts) = (term, []) }
         rewind(until: now, except: Self.maxStep)
@@ -47,8 +53,14 @@ struct MemberTimers: Sendable {
             }
             return timer
         }
-        contacts = peers.map {
-            Contact(id: $0.id, lastAt: $0.lastContactAt, unanswered: isSilent($0) ? unanswered($0.id) + step : .zero)
+        contacts = peers.map { peer in
+            let isFitToVote = self[peer.id].caughtUp >= AutomationTimes.promotionDelay
+            var catchUp = isFitToVote ? CatchUp() : catchUp(of: peer.id)
+            catchUp.record(peer, snapshots[peer.id], step: step)
+            return Contact(
+                id: peer.id, lastAt: peer.lastContactAt,
+                unanswered: isSilent(peer) ? unanswered(peer.id) + step : .zero,
+                catchUp: catchUp)
         }
     }
 

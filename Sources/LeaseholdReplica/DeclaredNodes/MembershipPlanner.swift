@@ -75,11 +75,10 @@ struct MembershipPlanner {
             guard isGone(learner.id) else { return .later("\(reason), which is removed after \(silence) of silence") }
             return .change(.remove(learner.id), reason: "\(reason), which has been silent for \(silence)")
         }
-        guard timers.unanswered(learner.id) < maxSilence else {
-            return .blocked("\(describe(learner)) does not answer")
-        }
-        guard timers[learner.id].caughtUp >= delay, report(of: learner)?.stopStage ?? .running == .running else {
-            return .later("\(describe(learner)) votes once it has been caught up for \(delay)")
+        let isAnswering = timers.unanswered(learner.id) < maxSilence
+        let isRunning = report(of: learner)?.stopStage ?? .running == .running
+        guard isAnswering, isRunning, timers[learner.id].caughtUp >= delay else {
+            return step(awaiting: learner, isAnswering: isAnswering)
         }
         guard let voter = membership.voter(sharingAddressWith: learner) else {
             return .change(.promote(learner.id), reason: "\(describe(learner)) has been caught up for \(delay)")
@@ -93,6 +92,20 @@ struct MembershipPlanner {
             return .blocked("\(describe(learner)) has the name of node \(voter), which is alive; stop one of them")
         }
         return .later("\(describe(learner)) replaces node \(voter) once that has been silent for \(silence)")
+    }
+
+    /// Says why a learner cannot vote yet.
+    private func step(awaiting learner: Member, isAnswering: Bool) -> Step {
+        let catchUp = timers.catchUp(of: learner.id)
+        var subject = describe(learner)
+        if catchUp.duration >= AutomationTimes.catchUpTime {
+            subject += " \(catchUp.describeLag(behind: own.committed.index)), and"
+        }
+        guard isAnswering || catchUp.isReceivingSnapshot else { return .blocked("\(subject) does not answer") }
+        guard catchUp.timeWithoutProgress < AutomationTimes.catchUpTime else {
+            return .blocked("\(subject) makes no progress; check its disk, its link and its log")
+        }
+        return .later("\(subject) votes once it has been caught up for \(AutomationTimes.promotionDelay)")
     }
 
     // MARK: New members

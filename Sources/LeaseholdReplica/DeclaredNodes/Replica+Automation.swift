@@ -47,7 +47,7 @@ extension Replica {
             firstEntry: bootstrap.payload ?? [], isPaused: isAutomationPaused, isLevelChanging: isLevelChanging,
             isMembershipChanging: raft.membershipChangeInProgress != nil || operations.change != nil,
             condition: SelfCheck.condition(of: self, now: now), checkpoints: health.integrity.checkpoints(of: machine),
-            rights: machine.rights,
+            rights: machine.rights, snapshots: snapshots.outgoing,
             restore: machine.isRestored
                 ? NodeReport.Restore(
                     isUnused: machine.isUnusedSinceRestore, isInQuarantine: machine.quarantineRemaining > .zero,

@@ -1,5 +1,6 @@
 """A follower catches up over a link that is slow, and works."""
 
+import re
 import threading
 import time
 
@@ -81,3 +82,23 @@ def test_lost_disk_is_repaired_beside_writes_at_a_third_of_the_link_speed(cluste
     finally:
         is_over.set()
         writer.join()
+
+
+def test_status_says_how_far_a_slow_learner_is_behind(cluster, lan):
+    leader, node = slow_follower(cluster, lan, "1mbit")
+    fill(cluster, 5_000)
+    node.lose_disk()
+    node.start()
+    line = CommandLine(cluster.binary, leader.client_address)
+
+    def reported_lag():
+        text = " ".join(line.run("status")[1].split())
+        return re.search(r"automation working: node 4 at \S+ (is \d+ entries behind|has received \d+ of \d+ KiB)", text)
+
+    first = wait_for(reported_lag, 120, "the lag of the learner", interval=1)
+    for _ in range(10):
+        time.sleep(2)
+        latest = reported_lag()
+        assert latest, line.run("status")[1]
+    assert latest[1] != first[1]
+    say(latest[0])

@@ -18,7 +18,7 @@ final class MemberTimersTests: XCTestCase {
             let peer = PeerProgress(
                 id: member, matchIndex: LogIndex(answers ? 1 : 0), lastContactAt: answers ? time(second) : nil,
                 isCaughtUp: answers && !lags, isReceivingSnapshot: false)
-            timers.sample([peer], in: Term(term), now: time(second))
+            timers.sample([peer], sending: OutgoingSnapshots(), in: Term(term), now: time(second))
         }
     }
 

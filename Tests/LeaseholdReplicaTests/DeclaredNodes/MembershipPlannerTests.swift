@@ -1,4 +1,5 @@
 import LeaseholdBase
+import LeaseholdJournal
 import LeaseholdPeerWire
 import LeaseholdWire
 import XCTest
@@ -27,7 +28,7 @@ final class MembershipPlannerTests: XCTestCase {
                     id: member.id, matchIndex: .zero, lastContactAt: isLive ? now : nil, isCaughtUp: isLive,
                     isReceivingSnapshot: false)
             }
-            timers.sample(peers, in: Term(1), now: now)
+            timers.sample(peers, sending: OutgoingSnapshots(), in: Term(1), now: now)
         }
         let planner = MembershipPlanner(
             list: scene.list, own: scene.own, membership: scene.membership, timers: timers, discovery: scene.discovery,
@@ -103,5 +104,52 @@ final class MembershipPlannerTests: XCTestCase {
         down["b"]?.stopStage = .waiting
         XCTAssertEqual(changes(down, after: 5, silent: [3]), [])
         XCTAssertEqual(changes(DeclaredScene(list: "ab", voters: "abc"), after: 5), [], "three voters must remain")
+    }
+
+    /// The step for a learner that answers, and is never caught up. Its progress is a function of the second.
+    private func step(
+        after seconds: Int, matchIndex: (Int) -> Int = { _ in 0 }, snapshotKiB: (Int) -> Int? = { _ in nil }
+    ) -> MembershipPlanner.Step? {
+        let scene = DeclaredScene(list: "abcd", voters: "abc", learners: "d")
+        let learner = NodeID(4)
+        let snapshot = SnapshotID(lastIndex: LogIndex(900), lastTerm: Term(1), byteCount: 1 << 20, checksum: 0)
+        var timers = MemberTimers()
+        for second in 0...seconds {
+            let now = DeclaredScene.now - .seconds(Int64(seconds - second))
+            var snapshots = OutgoingSnapshots()
+            if let received = snapshotKiB(second) {
+                snapshots[learner] = OutgoingSnapshot(to: learner, snapshot, now: now)
+                _ = snapshots[learner]?.recordProgress(received << 10, now: now, bytesPerSecond: 1, pause: .zero)
+            }
+            let peer = PeerProgress(
+                id: learner, matchIndex: LogIndex(UInt64(matchIndex(second))), lastContactAt: now, isCaughtUp: false,
+                isReceivingSnapshot: !snapshots.isEmpty)
+            timers.sample([peer], sending: snapshots, in: Term(1), now: now)
+        }
+        var own = scene.own
+        own.committed = LogPosition(index: LogIndex(1_000), term: Term(1))
+        let planner = MembershipPlanner(
+            list: scene.list, own: own, membership: scene.membership, timers: timers, discovery: scene.discovery,
+            maxSilence: .seconds(3), now: DeclaredScene.now)
+        return planner.steps.first
+    }
+
+    func testLagOfALearnerIsReportedAfterAMinute() {
+        let votes = "votes once it has been caught up for 10s"
+        XCTAssertEqual(step(after: 59), .later("node 4 at d \(votes)"))
+        XCTAssertEqual(step(after: 60, matchIndex: { $0 }), .later("node 4 at d is 940 entries behind, and \(votes)"))
+        XCTAssertEqual(
+            step(after: 200, snapshotKiB: { $0 }),
+            .later("node 4 at d has received 200 of 1024 KiB of a snapshot, and \(votes)"))
+    }
+
+    func testLearnerWithoutProgressIsAProblem() {
+        let stalls = "and makes no progress; check its disk, its link and its log"
+        XCTAssertEqual(step(after: 60), .blocked("node 4 at d has confirmed no entry, \(stalls)"))
+        XCTAssertEqual(
+            step(after: 70, matchIndex: { min($0, 10) }), .blocked("node 4 at d is 990 entries behind, \(stalls)"))
+        XCTAssertEqual(
+            step(after: 75, snapshotKiB: { $0 % 10 }),
+            .blocked("node 4 at d has received 5 of 1024 KiB of a snapshot, \(stalls)"))
     }
 }

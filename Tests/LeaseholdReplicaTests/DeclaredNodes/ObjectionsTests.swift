@@ -26,7 +26,8 @@ final class ObjectionsTests: XCTestCase {
             isInitialized: true, isRunning: true, isReady: true, leader: nil, leaderless: .zero,
             membership: scene.membership, membershipIndex: .zero, committedMembership: scene.membership, firstEntry: [],
             isPaused: false, isLevelChanging: false, isMembershipChanging: false,
-            condition: NodeCondition(node: NodeID(1), role: .follower), checkpoints: [], rights: rights, restore: nil)
+            condition: NodeCondition(node: NodeID(1), role: .follower), checkpoints: [], rights: rights,
+            snapshots: OutgoingSnapshots(), restore: nil)
     }
 
     /// Returns whether node `a` is suspended after a report that calls it rolled back.

@@ -49,6 +49,16 @@ final class SharedConnectionsTests: XCTestCase {
         for pair in greedy { XCTAssertEqual(try loopback.receive(8 << 10, at: pair.far).count, 8 << 10) }
     }
 
+    func testLongReadsOfOneIdentityLeaveAFleetItsShareOfATurn() throws {
+        let loopback = try LoopbackConnections(maxConnections: 512)
+        let greedy = try (0..<100).map { _ in try open(loopback, as: "client/greedy") }
+        let fleet = try (0..<HolderPriority.holdersPerTurn).map { _ in try open(loopback, as: "client/fleet") }
+        for pair in greedy { _ = loopback.send(bytes(kibibytes: 8), to: pair.near) }
+        for pair in fleet { _ = loopback.send([1], to: pair.near) }
+        try loopback.turn()
+        XCTAssertEqual(fleet.count { loopback.input(of: $0.far) == [1] }, fleet.count)
+    }
+
     func testReadyClientsDelayNeitherPeersNorWakeUps() throws {
         _ = CurrentProcess.raiseDescriptorLimit()
         // Unix sockets deliver data before the write returns.

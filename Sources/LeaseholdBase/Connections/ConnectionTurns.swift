@@ -44,13 +44,23 @@ package struct ConnectionTurns {
         }
     }
 
-    /// Removes and returns the connection whose turn it is.
+    /// Removes and returns the connection whose turn it is, and ends the turn of its owner.
     @discardableResult package mutating func popFirst() -> ConnectionID? {
-        guard let owner = owners.popFirst(), let list = lists[owner] else { return nil }
+        guard let (id, ownerHasMore) = popFirstWithinTurn() else { return nil }
+        if ownerHasMore { endTurnOfFirstOwner() }
+        return id
+    }
+
+    /// Removes and returns the connection whose turn it is. If its owner has more, that owner stays first.
+    package mutating func popFirstWithinTurn() -> (id: ConnectionID, ownerHasMore: Bool)? {
+        guard let owner = owners.first, let list = lists[owner] else { return nil }
         let node = nodes[list.first]
         lists[owner] = node.next.map { ($0, list.last) }
-        if node.next != nil { owners.append(owner) }
+        if node.next == nil { _ = owners.popFirst() }
         nodes[list.first].next = exchange(&firstUnused, with: list.first)
-        return node.id
+        return (node.id, ownerHasMore: node.next != nil)
     }
+
+    /// Lets the owner whose turn it is wait behind the others.
+    package mutating func endTurnOfFirstOwner() { if let owner = owners.popFirst() { owners.append(owner) } }
 }

@@ -22,8 +22,9 @@ extension ConnectionLoop {
     static var turnReadBytes: Int { 256 << 10 }
     /// The least that an owner may read in its turn, in bytes.
     private static var minReadShare: Int { 16 << 10 }
-    /// A short read counts as this many bytes, because of its system call.
-    private static var minReadCost: Int { 1 << 10 }
+    /// A short read counts as this many bytes, because of its system call. Half of a turn must suffice for the holders
+    /// that one wait reports. Otherwise they would queue here beside a flood, where no ``OverloadDetector`` sees them.
+    private static var minReadCost: Int { 512 }
     /// After this many evictions at once, connections are closed only while the budget is still exceeded.
     private static var maxEarlyEvictions: Int { 256 }
     static var noticeInterval: Nanoseconds { .seconds(10) }
@@ -97,15 +98,35 @@ extension ConnectionLoop {
     mutating func readInTurns(_ events: inout [LoopEvent]) {
         var remaining = Self.turnReadBytes
         let share = max(Self.turnReadBytes / shared.readTurns.ownerCount, Self.minReadShare)
-        while remaining > 0, let id = shared.readTurns.popFirst() {
-            guard let slot = table.slot(of: id) else { continue }
-            table[slot].readTurn = .none
-            guard table[slot].phase == .open else { continue }
-            updateInterest(slot)
-            guard table.slot(of: id) != nil else { continue }
-            let limit = min(share, max(remaining, Self.minReadShare))
-            remaining -= max(receive(slot, atMost: limit, &events), Self.minReadCost)
+        while remaining >= Connection.minReadSize, shared.readTurns.ownerCount > 0 {
+            remaining -= readForFirstOwner(share: min(share, remaining), &events)
         }
+    }
+
+    /// Reads connections of the owner whose turn it is, until it has used its share. Returns the bytes that it has used.
+    ///
+    /// With only one read for each owner, a flood of long reads would leave a fleet a few renewals in each turn.
+    private mutating func readForFirstOwner(share: Int, _ events: inout [LoopEvent]) -> Int {
+        var used = 0
+        while let (id, ownerHasMore) = shared.readTurns.popFirstWithinTurn() {
+            used += readQueued(id, atMost: share - used, &events)
+            guard ownerHasMore else { break }
+            if share - used < Connection.minReadSize {
+                shared.readTurns.endTurnOfFirstOwner()
+                break
+            }
+        }
+        return used
+    }
+
+    /// Reads a connection that has waited for its turn. Returns the cost in bytes.
+    private mutating func readQueued(_ id: ConnectionID, atMost limit: Int, _ events: inout [LoopEvent]) -> Int {
+        guard let slot = table.slot(of: id) else { return 0 }
+        table[slot].readTurn = .none
+        guard table[slot].phase == .open else { return 0 }
+        updateInterest(slot)
+        guard table.slot(of: id) != nil else { return 0 }
+        return max(receive(slot, atMost: limit, &events), Self.minReadCost)
     }
 
     // MARK: Memory

@@ -91,11 +91,11 @@ package struct Gateway: ~Copyable {
         let deadline = min(core.deadline, limit)
         try driver.runTurn(until: deadline)
         let now = SystemClocks.monotonic
+        core.holders.beginTurn(driver.loop.overload, now: now)
         core.handleClientEvents(driver.clients.events, used: driver.clients.usedClients, now)
         for event in driver.httpEvents { handle(event, now) }
-        core.holders.isBehindWithRenewals = driver.loop.overload.isBehindWithRenewals(now: now)
         core.endTurn(now)
-        driver.configuration.reportOverload(driver.loop.overload)
+        driver.configuration.reportLoad(core.holders.load)
         driver.reportThrottled(core.takeThrottledNotice(), now: now)
         if now >= nextReload { reloadCertificate(now) }
     }

@@ -48,7 +48,7 @@ package struct GatewayConfiguration: Sendable {
     /// Receives a message that names a source or identity whose connections are throttled, at most every ten seconds.
     package var reportThrottled: @Sendable (_ notice: String) -> Void = { _ in }
     /// Receives after each turn whether the gateway keeps up with its clients. It must not block.
-    package var reportOverload: @Sendable (OverloadDetector) -> Void = { _ in }
+    package var reportLoad: @Sendable (PortLoad) -> Void = { _ in }
     /// How long the cluster may take to answer a request.
     package var requestTimeout = Nanoseconds.seconds(10)
     package var maxConnections = HTTPLimits.connections

@@ -73,11 +73,12 @@ final class SocketDriver: GatewayDriver {
 
     func abort(_ id: ConnectionID) { loop.abort(id) }
 
-    func recordRequest(on id: ConnectionID, isHolder: Bool) {
+    func recordRequest(on id: ConnectionID) {
         // A proxy can send the requests of several callers, so the connection keeps its owner.
         loop.identify(id, as: .anonymous)
-        loop.setHolder(id, isHolder)
     }
+
+    func setHolder(_ id: ConnectionID, _ isHolder: Bool) { loop.setHolder(id, isHolder) }
 
     func isPrivate(_ id: ConnectionID) -> Bool { loop.isPrivate(id) }
 

@@ -80,6 +80,7 @@ extension Replica {
     package mutating func received(
         _ connection: ConnectionID, _ bytes: RawSpan, isAbandoned: Bool = false, now: TimeReading
     ) -> Int {
+        if !connection.isChannel { holders.recordRead(on: connection) }
         if isAbandoned { sessions.update(connection) { $0.isAbandoned = true } }
         if bytes.byteCount >= PeerLink.bulkBytes { acknowledgeBulkData(on: connection, now: now.monotonic) }
         var consumed = 0

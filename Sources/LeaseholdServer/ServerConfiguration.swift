@@ -39,7 +39,7 @@ package struct ServerConfiguration: Sendable {
     /// Returns why scheduled backups fail, if they do. It must not block.
     package var backupProblem: (@Sendable () -> Problem?)?
     /// Returns whether the HTTP port of the process keeps up with its clients. It must not block.
-    package var readHTTPOverload: (@Sendable () -> OverloadDetector)?
+    package var readHTTPLoad: (@Sendable () -> PortLoad)?
 
     package init(
         replica: ReplicaConfiguration, directory: String, clientEndpoint: Endpoint, peerEndpoint: Endpoint

@@ -8,7 +8,8 @@ final class OverloadDetectorTests: XCTestCase {
     private func detector(until end: Int, delay: (Int) -> Int64) -> OverloadDetector {
         var detector = OverloadDetector()
         for now in stride(from: 0, through: end, by: 100) {
-            detector.recordTurn(renewals: (.milliseconds(delay(now)), time(milliseconds: now)), otherRequests: nil)
+            detector.recordTurn(
+                holderCount: 128, renewals: (.milliseconds(delay(now)), time(milliseconds: now)), otherRequests: nil)
         }
         return detector
     }
@@ -60,29 +61,83 @@ final class OverloadDetectorTests: XCTestCase {
 }
 
 final class HolderPriorityTests: XCTestCase {
-    private let connection = ConnectionID(slot: 3, generation: 1)
-    private let owners = (1...5).map { FairShare.Owner(number: $0) }
+    /// A server that reads 128 connections of holders every 100 ms.
+    private struct Server {
+        private var holders = HolderPriority()
+        private var overload = OverloadDetector()
+        private var now = MonotonicTime.zero
+
+        /// Runs turns in which each sender has a number of the reads. The other reads have no known sender.
+        mutating func run(turns: Int = 100, _ reads: KeyValuePairs<String, Int>, isLate: Bool = true) {
+            for _ in 0..<turns {
+                now = now + .milliseconds(100)
+                overload.recordTurn(holderCount: 128, renewals: isLate ? (.seconds(1), now) : nil, otherRequests: nil)
+                holders.beginTurn(overload, now: now)
+                for (slot, sender) in reads.enumerated() {
+                    let connection = ConnectionID(slot: slot, generation: 1)
+                    holders.recordRenewal(on: connection, sender: Identity("client/\(sender.key)"), now: now)
+                    for _ in 0..<sender.value { holders.recordRead(on: connection) }
+                }
+            }
+        }
+
+        /// The identities whose new claims are refused.
+        var refused: [String] {
+            ["a", "b", "c"].filter { name in
+                let identity = Array("client/\(name)".utf8)
+                return !holders.load.admitsNewClaim(of: identity.span.bytes, now: now)
+            }
+        }
+    }
+
+    private func refused(_ reads: KeyValuePairs<String, Int>) -> [String] {
+        var server = Server()
+        server.run(reads)
+        return server.refused
+    }
 
     func testConnectionKeepsItsPriorityWhileItCarriesRenewals() {
+        let connection = ConnectionID(slot: 3, generation: 1)
         var holders = HolderPriority()
-        holders.recordRequest(isRenewal: true, of: owners[0], on: connection, now: .zero)
-        holders.recordRequest(isRenewal: false, of: owners[0], on: connection, now: time(milliseconds: 19_999))
+        holders.recordRenewal(on: connection, sender: .anonymous, now: .zero)
+        holders.expirePriority(of: connection, now: time(milliseconds: 19_999))
         XCTAssertTrue(holders.includes(connection))
         XCTAssertFalse(holders.includes(ConnectionID(slot: 3, generation: 2)))
-        holders.recordRequest(isRenewal: false, of: owners[0], on: connection, now: time(milliseconds: 20_000))
+        holders.expirePriority(of: connection, now: time(milliseconds: 20_000))
         XCTAssertFalse(holders.includes(connection))
     }
 
-    func testFloodOfOneIdentityLocksOutNoOther() {
-        for (senders, admitted) in [(1, 4), (4, 0)] {
-            var holders = HolderPriority()
-            for count in 0..<100 {
-                holders.recordRequest(isRenewal: count == 0, of: owners[count % senders], on: connection, now: .zero)
-            }
-            XCTAssertTrue(owners.allSatisfy(holders.admitsNewClaim))
-            holders.isBehindWithRenewals = true
-            XCTAssertFalse(holders.admitsNewClaim(of: owners[0]))
-            XCTAssertEqual(owners.count(where: holders.admitsNewClaim), admitted)
+    func testFloodOfOneIdentityLocksOutNoOtherHoweverMuchOfItIsHidden() {
+        for visible in 0...96 {
+            XCTAssertEqual(refused(["a": visible, "b": 32]).filter { $0 != "a" }, [], "\(visible) visible reads")
         }
+        XCTAssertEqual(refused(["a": 96, "b": 32]), ["a"])
+    }
+
+    func testRealOverloadRefusesNewClaims() {
+        XCTAssertEqual(refused(["a": 128]), ["a"])
+        XCTAssertEqual(refused(["a": 64, "b": 64]), ["a", "b", "c"])
+        XCTAssertEqual(refused(["a": 32, "b": 32, "d": 32, "e": 32]), ["a", "b", "c"])
+    }
+
+    func testFloodDoesNotHideARealOverload() {
+        XCTAssertEqual(refused(["a": 80, "b": 48]), ["a", "b", "c"])
+        XCTAssertEqual(refused(["b": 48]), ["b"])
+    }
+
+    func testEndOfAFloodBlamesNoOther() {
+        var server = Server()
+        server.run(["a": 120, "b": 8])
+        server.run(turns: 49, ["b": 100], isLate: false)
+        XCTAssertEqual(server.refused, ["a"])
+        server.run(turns: 1, ["b": 100], isLate: false)
+        XCTAssertEqual(server.refused, [])
+    }
+
+    func testBlameFollowsTheLoad() {
+        var server = Server()
+        server.run(["a": 128])
+        server.run(turns: 10, ["b": 128])
+        XCTAssertEqual(server.refused, ["b"])
     }
 }

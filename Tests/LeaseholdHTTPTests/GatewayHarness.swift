@@ -12,6 +12,7 @@ final class GatewayHarness: GatewayDriver {
         var statuses: [Int] = []
         var unreadBytes = 0
         var isOpen = true
+        var isHolder = false
     }
 
     private(set) var connections: [Connection] = []
@@ -139,7 +140,9 @@ final class GatewayHarness: GatewayDriver {
 
     func report(_ trouble: ClientTrouble) {}
 
-    func recordRequest(on id: ConnectionID, isHolder: Bool) {}
+    func recordRequest(on id: ConnectionID) {}
+
+    func setHolder(_ id: ConnectionID, _ isHolder: Bool) { connections[id.slot].isHolder = isHolder }
 
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         let bytes = Array((secret + repeatElement(0, count: 32)).prefix(32))

@@ -226,4 +226,38 @@ final class GatewaySharingTests: XCTestCase {
         XCTAssertEqual(gateway.connections[caller].statuses, [200])
         XCTAssertFalse(gateway.connections[caller].isOpen)
     }
+
+    func testTurnServesAllRenewalsThatItHasReadBesideATenantWithLongInput() {
+        let gateway = GatewayHarness()
+        gateway.introduce("client/fleet", "client/tenant")
+        let renewal = GatewayHarness.request("POST /leasehold/v1/renew", body: #"{"name": "a", "claim": "c1"}"#)
+        let confirmation = RequestAnswer.outcome(.recordWritten(version: 1, claim: ClaimID(1), .waiting(position: 1)))
+        let fleet = (0..<100).map { _ in gateway.connect("client/fleet", sending: renewal) }
+        let flood = (0..<28).map { _ in gateway.connect("client/tenant", sending: renewal) }
+        gateway.turn()
+        for client in 1...2 { gateway.answerAll(of: client, with: confirmation) }
+        let probe = GatewayHarness.request("GET /livez", fields: "X: \(String(repeating: "x", count: 2_000))\r\n")
+        for connection in flood { gateway.receive(Array(repeatElement(probe, count: 16).joined()), on: connection) }
+        for connection in fleet { gateway.receive(renewal, on: connection) }
+        gateway.turn()
+        XCTAssertEqual(fleet.count { gateway.connections[$0].input.isEmpty }, fleet.count)
+    }
+
+    func testOnlyAConfirmedRenewalGivesPriorityAndProbesDoNotKeepIt() {
+        let gateway = GatewayHarness()
+        gateway.introduce("client/a")
+        let renewal = GatewayHarness.request("POST /leasehold/v1/renew", body: #"{"name": "a", "claim": "c1"}"#)
+        let connection = gateway.connect("client/a")
+        func isHolder(after answer: RequestAnswer) -> Bool {
+            gateway.receive(renewal, on: connection)
+            gateway.turn()
+            XCTAssertEqual(gateway.answerAll(of: 1, with: answer), 1)
+            return gateway.connections[connection].isHolder
+        }
+        XCTAssertFalse(isHolder(after: .renewed(0..<0)))
+        XCTAssertTrue(isHolder(after: .outcome(.recordWritten(version: 1, claim: ClaimID(1), .waiting(position: 1)))))
+        gateway.now = gateway.now + HolderPriority.lifetime
+        gateway.receive(GatewayHarness.request("GET /livez"), on: connection)
+        XCTAssertFalse(gateway.connections[connection].isHolder)
+    }
 }

@@ -384,4 +384,33 @@ final class FloodTests: XCTestCase {
             XCTAssertEqual(try LeaseError(decoding: &reader), .nameInvalid)
         }
     }
+
+    func testConnectionHasPriorityOnlyWhileItsIdentityMayHold() throws {
+        var scene = try Scene()
+        let senders = ["client/tenant", "client/victim", "client/nobody"]
+        var preferred: [String] { senders.filter { scene.node.replica.holders.includes(scene.connection(of: $0)) } }
+        for sender in senders { scene.renew(ClaimID(1), as: sender) }
+        XCTAssertEqual(preferred, ["client/tenant", "client/victim"])
+        try scene.allow(["client/victim"])
+        XCTAssertEqual(preferred, ["client/victim"])
+    }
+
+    func testPingsCountAgainstTheirSenderAndTheProblemNamesIt() throws {
+        var scene = try Scene()
+        var overload = OverloadDetector()
+        var ping: [UInt8] = []
+        Ping(correlation: CorrelationID(1)).encodeFrame(into: &ping)
+        var now = scene.node.now.monotonic
+        scene.renew(ClaimID(1), as: "client/tenant")
+        for _ in 0..<12 {
+            now = now + .seconds(1)
+            overload.recordTurn(holderCount: 10, renewals: (.seconds(1), now), otherRequests: nil)
+            scene.node.replica.holders.beginTurn(overload, now: now)
+            scene.renew(ClaimID(1), as: "client/victim")
+            scene.node.client = scene.connection(of: "client/tenant")
+            for _ in 0..<9 { scene.node.receiveFromClient(ping) }
+        }
+        let problem = try XCTUnwrap(scene.node.replica.holders.load.problem(at: "client port", now: now))
+        assertContains(problem.cause, "refuses new claims of client/tenant")
+    }
 }

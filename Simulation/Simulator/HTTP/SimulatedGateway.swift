@@ -243,7 +243,9 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
 
     func report(_ trouble: ClientTrouble) {}
 
-    func recordRequest(on id: ConnectionID, isHolder: Bool) {}
+    func recordRequest(on id: ConnectionID) {}
+
+    func setHolder(_ id: ConnectionID, _ isHolder: Bool) {}
 
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         throw .unauthenticated("not simulated")

@@ -39,7 +39,7 @@ final class NodeProcessor {
         inputs.removeAll(keepingCapacity: true)
         handshakes?.handleFinishedSteps(into: &inputs, world)
         let polled = ready.poll(plan, now: now)
-        node.running?.replica.holders.isBehindWithRenewals = ready.overload.isBehindWithRenewals(now: now)
+        node.running?.replica.holders.beginTurn(ready.overload, now: now)
         listenQueueLength = ready.overload.listenQueueLength(now: now)
         for arrived in polled {
             var hasRead = false

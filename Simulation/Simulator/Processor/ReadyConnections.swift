@@ -42,7 +42,8 @@ struct ReadyConnections {
         while let index = normal.popFirst() { polled.append(index) }
         let holderCount = min(plan.scaled(HolderPriority.holdersPerTurn), holders.count)
         let delayed = holderCount < holders.count ? holders.first : nil
-        overload.recordTurn(renewals: delayed.map { (now - $0.since, now) }, otherRequests: nil)
+        overload.recordTurn(
+            holderCount: holderCount, renewals: delayed.map { (now - $0.since, now) }, otherRequests: nil)
         for _ in 0..<holderCount { if let holder = holders.popFirst() { polled.append(holder.index) } }
         let newcomerCount = plan.scaled(HolderPriority.newcomersPerTurn(besideHolders: holderCount * plan.clientWeight))
         for _ in 0..<min(newcomerCount, newcomers.count) {

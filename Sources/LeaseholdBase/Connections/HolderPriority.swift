@@ -2,7 +2,7 @@
 ///
 /// Such requests wait in the kernel, where nobody can see what they ask for. So the server reads those connections first
 /// that have carried renewals. If it falls behind even with these, it refuses new claims: each would need renewals too,
-/// until all of them came too late.
+/// until all of them came too late. `ReadShares` decides whose claims it refuses.
 package struct HolderPriority: Sendable {
     /// The most connections of holders that a turn reads. A gateway must be able to serve them all in that turn.
     package static var holdersPerTurn: Int { 128 }
@@ -13,15 +13,20 @@ package struct HolderPriority: Sendable {
         "this server can hardly keep up with renewals, so it accepts no new claims for now; see leasehold status"
     }
     /// After this time without a renewal, any other request ends the priority of a connection. Its lease may be lost.
-    private static var lifetime: Nanoseconds { .seconds(20) }
-    private static var maxLead: Int { 64 }
+    package static var lifetime: Nanoseconds { .seconds(20) }
 
-    /// Set by the driver, from its ``OverloadDetector``.
-    package var isBehindWithRenewals = false
+    private struct Renewal {
+        let connection: ConnectionID
+        /// Nil if the connection may be that of a proxy, and so says nothing about the sender of its next input.
+        let sender: Identity?
+        let time: MonotonicTime
+    }
+
+    /// The load of the port at the start of this turn.
+    package private(set) var load = PortLoad()
+    private var shares = ReadShares()
     /// The last renewal in each slot of a connection.
-    private var renewals: [(connection: ConnectionID, time: MonotonicTime)?] = []
-    /// The identity that may have sent most of the requests with priority, by the majority vote of Boyer and Moore.
-    private var busiest = (owner: FairShare.Owner(number: 0), lead: 0)
+    private var renewals: [Renewal?] = []
 
     package init() {}
 
@@ -34,28 +39,61 @@ package struct HolderPriority: Sendable {
         min(64, newcomersPerTurn(besideHolders: count))
     }
 
+    // MARK: Priority
+
     /// Whether a connection is read before those of newcomers.
     package func includes(_ connection: ConnectionID) -> Bool {
         connection.slot < renewals.count && renewals[connection.slot]?.connection == connection
     }
 
-    package mutating func recordRequest(
-        isRenewal: Bool, of owner: FairShare.Owner, on connection: ConnectionID, now: MonotonicTime
-    ) {
-        if isRenewal {
-            while renewals.count <= connection.slot { renewals.append(nil) }
-            renewals[connection.slot] = (connection, now)
-        }
-        guard includes(connection), let lastRenewal = renewals[connection.slot]?.time else { return }
-        if now - lastRenewal >= Self.lifetime { renewals[connection.slot] = nil }
-        // Every request counts. Otherwise one renewal would hide a flood of reads on the same connection.
-        if busiest.lead == 0 { busiest.owner = owner }
-        busiest.lead = owner == busiest.owner ? min(busiest.lead + 1, Self.maxLead) : busiest.lead - 1
+    /// Gives a connection priority. Only an identity with the right to hold may earn that.
+    /// - Parameter sender: The identity that answers for all further input of the connection, if there is one.
+    package mutating func recordRenewal(on connection: ConnectionID, sender: Identity?, now: MonotonicTime) {
+        while renewals.count <= connection.slot { renewals.append(nil) }
+        renewals[connection.slot] = Renewal(connection: connection, sender: sender, time: now)
     }
 
-    /// Whether an identity may ask for another claim. A flooding identity locks out only itself.
-    package func admitsNewClaim(of owner: FairShare.Owner) -> Bool {
-        guard isBehindWithRenewals else { return true }
-        return busiest.lead >= Self.maxLead / 2 && busiest.owner != owner
+    /// Ends the priority of a connection if its last renewal is too old.
+    package mutating func expirePriority(of connection: ConnectionID, now: MonotonicTime) {
+        guard includes(connection), let renewedAt = renewals[connection.slot]?.time else { return }
+        if now - renewedAt >= Self.lifetime { renewals[connection.slot] = nil }
+    }
+
+    /// Ends the priority of the connections of some senders.
+    /// - Complexity: O(connections).
+    package mutating func endPriority(where hasLostRight: (Identity) -> Bool) {
+        for slot in renewals.indices {
+            if let sender = renewals[slot]?.sender, hasLostRight(sender) { renewals[slot] = nil }
+        }
+    }
+
+    // MARK: Overload
+
+    /// A server with idle time reads whatever arrives. Counting that would blame the others whenever a flood pauses.
+    private var isCountingReads: Bool { load.overload.areRenewalsLate }
+
+    /// Takes the driver's measurements. Call it in each turn, after polling and before any input is handled.
+    package mutating func beginTurn(_ overload: OverloadDetector, now: MonotonicTime) {
+        let isBehindWithRenewals = overload.isBehindWithRenewals(now: now)
+        load = PortLoad(overload, cause: isBehindWithRenewals ? shares.cause : load.cause)
+        if isCountingReads {
+            // The connections of one identity can be ready in a row, so the shares cover several rounds of all.
+            if shares.total >= 4 * max(renewals.count, Self.holdersPerTurn) { shares.halve() }
+            shares.addReads(overload.holderReadCount)
+        } else if !isBehindWithRenewals, shares.total > 0 {
+            shares = ReadShares()
+        }
+    }
+
+    /// Records that a connection has input, whatever that contains.
+    package mutating func recordRead(on connection: ConnectionID) {
+        guard isCountingReads, includes(connection), let sender = renewals[connection.slot]?.sender else { return }
+        shares.attributeRead(to: sender)
+    }
+
+    /// Records a request of an identity with the right to hold. It counts as a read if the connection has no sender.
+    package mutating func recordRequest(of identity: Identity, on connection: ConnectionID) {
+        guard isCountingReads, includes(connection), renewals[connection.slot]?.sender == nil else { return }
+        shares.attributeRead(to: identity)
     }
 }

@@ -36,6 +36,8 @@ package struct OverloadDetector: Sendable {
         private var lateLead = 0
         private var lateSince = MonotonicTime.zero
 
+        var isLate: Bool { lateLead > 0 }
+
         mutating func record(_ sample: Sample?) {
             guard let sample else { return lateLead = 0 }
             guard sample.delay >= OverloadDetector.targetDelay else { return lateLead = max(lateLead - 1, 0) }
@@ -67,11 +69,14 @@ package struct OverloadDetector: Sendable {
     private var wasListenQueueEmpty = true
     /// Positive if at least a quarter of the recent handshakes have identified a caller.
     private var identifiedLead = 0
+    /// How many connections of holders the last turn has read.
+    private(set) var holderReadCount = 0
 
     package init() {}
 
     /// Records a turn. A sample is nil if the turn has read all such connections that were ready.
-    package mutating func recordTurn(renewals first: Sample?, otherRequests second: Sample?) {
+    package mutating func recordTurn(holderCount: Int, renewals first: Sample?, otherRequests second: Sample?) {
+        holderReadCount = holderCount
         renewals.record(first)
         otherRequests.record(second)
     }
@@ -106,6 +111,9 @@ package struct OverloadDetector: Sendable {
         if now - queuedAt >= Self.targetDelay, identifiedLead > 0 { handshakes.record(now: now) }
     }
 
+    /// Whether renewals wait too long in this turn. That may still be a burst.
+    var areRenewalsLate: Bool { renewals.isLate }
+
     package func isBehindWithRenewals(now: MonotonicTime) -> Bool {
         renewals.episode.wasSeen(within: Self.renewalInterval, now: now)
     }
@@ -115,5 +123,22 @@ package struct OverloadDetector: Sendable {
         if renewals.episode.isLasting(now: now) { return .renewals }
         if handshakes.isLasting(now: now) { return .handshakes }
         return otherRequests.episode.isLasting(now: now) || accepts.isLasting(now: now) ? .otherRequests : nil
+    }
+}
+
+/// What is known about the load of one port.
+package struct PortLoad: Sendable {
+    package let overload: OverloadDetector
+    /// The cause of the current backlog of renewals, or of the last one.
+    package let cause: OverloadCause
+
+    package init(_ overload: OverloadDetector = OverloadDetector(), cause: OverloadCause = .otherInput) {
+        self.overload = overload
+        self.cause = cause
+    }
+
+    /// Whether an identity may ask for another claim.
+    package func admitsNewClaim(of identity: RawSpan, now: MonotonicTime) -> Bool {
+        !(overload.isBehindWithRenewals(now: now) && cause.refusesNewClaim(of: identity))
     }
 }

@@ -97,6 +97,7 @@ extension ClientCore {
         failures.removeAll { connections.isFurtherLane($0.endpoint) }
         refusals.recordAcceptance(by: index)
         warning = nil
+        identity = welcome.identity
         cluster.apply(welcome)
         handleLeaderReport(welcome.leader, from: index)
     }

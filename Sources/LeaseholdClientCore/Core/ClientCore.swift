@@ -31,6 +31,8 @@ package struct ClientCore: Sendable {
     var nonce: UInt64 = 0
     /// That the certificate or credential of the newest connection will soon end, if a node has said so.
     package internal(set) var warning: String?
+    /// The identity of this client, as a node has last named it. Empty before that, and for an anonymous client.
+    package internal(set) var identity = ""
     /// The newest failure of each endpoint since the last outcome of a command, oldest first.
     var failures: [(endpoint: Int, failure: EndpointFailure)] = []
     /// Whether a node has reported an outage in this turn, and requests should fail because of it.

@@ -58,11 +58,11 @@ extension Subcommand {
         } else {
             _ = try isUnprotected([endpoint], arguments)
         }
-        let overload = Monitor(OverloadDetector())
-        configuration.reportOverload = { current in overload.withLock { $0 = current } }
+        let load = Monitor(PortLoad())
+        configuration.reportLoad = { current in load.withLock { $0 = current } }
         configuration.writeMetrics = { [others = configuration.writeMetrics] page in
             others(&page)
-            let problem = overload.withLock { $0.problem(at: "HTTP port", now: SystemClocks.monotonic) }
+            let problem = load.withLock { $0.problem(at: "HTTP port", now: SystemClocks.monotonic) }
             page.addProblems(FileWatchdog.problems + [problem].compactMap(\.self))
         }
         try StartWait.awaitAddresses(of: [endpoint], arguments)

@@ -33,9 +33,9 @@ struct HTTPThread {
         http.reportTrouble = { trouble in refused.withLock { $0.add(trouble) } }
         http.reportThrottled = { EventLogWriter().write(.connectionsThrottled($0)) }
         configuration.takeRefusedClients = { refused.withLock { exchange(&$0, with: RefusedClients()) } }
-        let overload = Monitor(OverloadDetector())
-        http.reportOverload = { current in overload.withLock { $0 = current } }
-        configuration.readHTTPOverload = { overload.withLock { $0 } }
+        let load = Monitor(PortLoad())
+        http.reportLoad = { current in load.withLock { $0 = current } }
+        configuration.readHTTPLoad = { load.withLock { $0 } }
         // The thread creates the gateway, which cannot move to another thread, and reports whether the port is open.
         let started = Monitor<Result<Void, GatewayError>?>(nil)
         isRunning = Monitor(true)

@@ -104,6 +104,7 @@ extension GatewayCore {
     package mutating func receive(_ id: ConnectionID, isAbandoned: Bool = false, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         connections[id.slot].isAbandoned = isAbandoned
+        recordRead(on: id, now)
         if connections[id.slot].requestBeganAt == nil { connections[id.slot].requestBeganAt = now }
         enqueue(id)
     }
@@ -215,17 +216,6 @@ extension GatewayCore {
         }
     }
 
-    /// Applies the ``HolderPriority`` to a request.
-    private mutating func admit(_ request: RoutedRequest, on id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
-        let owner = connections[id.slot].owner.account(for: .work)
-        let effect = request.claimEffect
-        holders.recordRequest(isRenewal: effect == .renews, of: owner, on: id, now: now)
-        driver.recordRequest(on: id, isHolder: holders.includes(id))
-        if effect == .creates, !holders.admitsNewClaim(of: owner) {
-            throw HTTPError(.overloaded, "nothing was done: \(HolderPriority.refusalMessage)")
-        }
-    }
-
     private var metricsResponse: HTTPResponse {
         var page = driver.processMetrics()
         metrics.write(to: &page)
@@ -256,6 +246,7 @@ extension GatewayCore {
             } else if connections[id.slot].holdings[.lists].units > 0, connections[id.slot].deferredPage == nil {
                 connections[id.slot].deferredPage = (handle, result)
             } else {
+                recordResult(result, of: event.client, on: id, now)
                 continueCall(of: id, handle, result, now)
             }
             enqueue(id)

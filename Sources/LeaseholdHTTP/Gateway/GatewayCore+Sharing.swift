@@ -54,6 +54,7 @@ extension GatewayCore {
         serve(.holders, now)
         serve(.others, now)
         serve(.strangers, now)
+        shares.endTurn()
     }
 
     private func lane(of id: ConnectionID) -> GatewayQueue.Lane {

@@ -33,8 +33,9 @@ package protocol GatewayDriver: AnyObject {
     /// Closes a connection, and discards its output.
     func abort(_ id: ConnectionID)
     /// Records that a connection has carried a request of an accepted caller.
-    /// - Parameter isHolder: Whether the connection is read before those of newcomers.
-    func recordRequest(on id: ConnectionID, isHolder: Bool)
+    func recordRequest(on id: ConnectionID)
+    /// Sets whether a connection is read before those of newcomers.
+    func setHolder(_ id: ConnectionID, _ isHolder: Bool)
     /// Whether others cannot read a connection: it is encrypted, or stays on this machine.
     func isPrivate(_ id: ConnectionID) -> Bool
     /// The identity in the certificate of an encrypted connection.

@@ -53,6 +53,8 @@ struct GatewayShares {
     }
 
     private var shares: [FairShare]
+    /// The work that callers get in this turn, whatever others use.
+    private var guaranteedWork = FairShare(capacity: 0)
     private let hash: SeededHash
 
     /// - Parameter seed: A secret, so that no caller can choose the share of another.
@@ -96,6 +98,8 @@ struct GatewayShares {
         // However many others wait, a caller gets one step in each turn. Only administrators can add callers.
         case .caller where (resource == .work || resource == .checks) && self[resource].usage(of: account) == 0:
             return true
+        case .caller where resource == .work && self[.work].usage(of: account) < guaranteedWork.usage(of: account):
+            return true
         case .caller, .stranger: return self[resource].admits(units, for: account)
         }
     }
@@ -116,6 +120,15 @@ struct GatewayShares {
 
     /// Whether this turn has done any work for an owner.
     func hasWorked(for owner: ConnectionOwner) -> Bool { self[.work].usage(of: owner.account(for: .work)) > 0 }
+
+    /// Guarantees the work of one renewal in this turn. Otherwise a tenant with large requests would make the renewals
+    /// of others queue in the gateway, where no ``OverloadDetector`` sees them.
+    mutating func guaranteeRenewal(to owner: ConnectionOwner) {
+        guaranteedWork.take(HTTPLimits.workPerRenewal, for: owner.account(for: .work))
+    }
+
+    /// Ends the guarantees of this turn.
+    mutating func endTurn() { guaranteedWork.releaseAll() }
 
     /// Gives all owners the work of a new turn.
     mutating func beginTurn() { shares[Resource.work.rawValue].releaseAll() }

@@ -9,6 +9,8 @@ package struct HTTPError: Error, Sendable {
     package let report: ErrorReport
     /// The methods that the resource supports, for ``HTTPStatus/methodNotAllowed``.
     package var allowedMethods: [HTTPMethod] = []
+    /// After how many seconds the client may retry. Nil: the status decides.
+    var retryDelay: Int?
 
     /// Creates an error.
     /// - Parameter status: Replaces the status of the code, where HTTP, Kubernetes or Consul prescribes another one.

@@ -40,6 +40,8 @@ package enum HTTPLimits {
     package static let watchedBytesPerTurn = workPerTurn / 8
     /// The work of a step of a connection, beside its bytes.
     package static let workPerStep = 256
+    /// The work that a caller gets even beyond its share, for each connection with priority that a turn has read.
+    package static let workPerRenewal = 2 << 10
     /// The time from the first byte of a request to its last (``HTTPStatus/requestTimeout``).
     package static let requestTime = Nanoseconds.seconds(30)
     /// How long a connection may stay idle between requests. Then it is closed. Clients that renew a lease every minute

@@ -41,7 +41,7 @@ package struct HTTPResponse: Sendable {
     package init(_ error: HTTPError) {
         self.init(error.report.json, status: error.status)
         allowedMethods = error.allowedMethods
-        retryAfter = error.status.retryDelay
+        retryAfter = error.retryDelay ?? error.status.retryDelay
     }
 
     /// Permits a client to send the body of its request.

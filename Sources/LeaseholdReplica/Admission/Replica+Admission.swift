@@ -23,8 +23,10 @@ extension Replica {
     }
 
     /// Refuses a request for a new claim, and returns false, while this node is behind with renewals.
-    mutating func admitNewClaim(_ requester: Requester, as identity: RawSpan) -> Bool {
-        if holders.admitsNewClaim(of: admission.owner(identity)) { return true }
+    mutating func admitNewClaim(_ requester: Requester, as identity: RawSpan, now: MonotonicTime) -> Bool {
+        if holders.load.admitsNewClaim(of: identity, now: now), httpLoad.admitsNewClaim(of: identity, now: now) {
+            return true
+        }
         let refusal = Refusal(
             .overloaded, retryAfter: HolderPriority.retryDelay, message: HolderPriority.refusalMessage)
         refuseRequest(requester, with: refusal)

@@ -92,10 +92,12 @@ extension Replica {
         let identity = unsafe session.identity.bytes.span.bytes
         if session.isAbandoned, request.operation?.isUselessWithoutCaller(request.body) == true { return }
         let effect = request.operation?.claimEffect(request.body)
-        holders.recordRequest(
-            isRenewal: effect == .renews, of: admission.owner(identity), on: transport(of: session.connection),
-            now: now.monotonic)
-        if effect == .creates, !admitNewClaim(requester, as: identity) { return }
+        if effect == .renews, machine.rights.allowsAnyLease(identity, .hold) {
+            holders.recordRenewal(on: transport(of: session.connection), sender: session.identity, now: now.monotonic)
+        } else {
+            holders.expirePriority(of: transport(of: session.connection), now: now.monotonic)
+        }
+        if effect == .creates, !admitNewClaim(requester, as: identity, now: now.monotonic) { return }
         if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: identity, now: now) { return }
         performRequest(request.operation, request.body, requester, as: identity, by: session.credential, now: now)
     }

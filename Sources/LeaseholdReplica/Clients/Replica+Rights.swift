@@ -146,12 +146,13 @@ extension Replica {
 
     // MARK: Losing a right
 
-    /// Ends the connections of blocked identities, and those with a watch that is no longer allowed.
+    /// Ends the connections of blocked identities, and those with a watch that is no longer allowed. An identity
+    /// that may no longer hold leases loses its priority.
     ///
     /// Such a watch is not denied here, because a later entry may have restored the right already. The client requests
     /// it again from its position, and is denied then.
     mutating func enforceRights() {
-        turn.applyWork += (sessions.allSlotCount + watches.count) * ReplicaLimits.recheckWork
+        turn.applyWork += (2 * sessions.allSlotCount + watches.count) * ReplicaLimits.recheckWork
         for connection in sessions.connections {
             guard let identity = sessions[connection]?.identity, isBlocked(identity) else { continue }
             #if PLANTED_BUGS
@@ -159,6 +160,7 @@ extension Replica {
             #endif
             refuseBlocked(connection, identity)
         }
+        holders.endPriority { [rights = machine.rights] in unsafe !rights.allowsAnyLease($0.bytes.span.bytes, .hold) }
         let forbidden = watches.watchers.connections { connection, name in
             let identity = sessions[connection]?.identity.bytes ?? []
             return unsafe machine.readError(for: identity.span.bytes, name: name) != nil

@@ -132,7 +132,7 @@ extension Replica {
             return respondNotLeader(to: requester)
         }
         let createsClaim = request.operation?.claimEffect(request.body) == .creates
-        if createsClaim, !admitNewClaim(requester, as: request.identity) { return }
+        if createsClaim, !admitNewClaim(requester, as: request.identity, now: now.monotonic) { return }
         performRequest(
             request.operation, request.body, requester, as: request.identity, by: request.credential, now: now)
     }

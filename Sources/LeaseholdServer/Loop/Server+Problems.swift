@@ -11,9 +11,9 @@ extension Server {
         func add(_ code: ProblemCode, _ cause: String, next: String) {
             problems.append(Problem(code, cause, next: next))
         }
-        if let readHTTPOverload { httpOverload = readHTTPOverload() }
-        let clientPortProblem = loop.overload.problem(at: "client port", now: now.monotonic)
-        if let problem = clientPortProblem ?? httpOverload.problem(at: "HTTP port", now: now.monotonic) {
+        if let readHTTPLoad { replica.httpLoad = readHTTPLoad() }
+        let clientPortProblem = replica.holders.load.problem(at: "client port", now: now.monotonic)
+        if let problem = clientPortProblem ?? replica.httpLoad.problem(at: "HTTP port", now: now.monotonic) {
             problems.append(problem)
         }
         if let cause = files.directory.shortage(for: replica.configuration) {

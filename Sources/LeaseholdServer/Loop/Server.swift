@@ -30,9 +30,7 @@ package struct Server: ~Copyable {
     var refusalLog = RefusalLog()
     let takeRefusedClients: (@Sendable () -> RefusedClients)?
     let backupProblem: (@Sendable () -> Problem?)?
-    let readHTTPOverload: (@Sendable () -> OverloadDetector)?
-    /// The state of the HTTP port, at most a second old.
-    var httpOverload = OverloadDetector()
+    let readHTTPLoad: (@Sendable () -> PortLoad)?
     var audit: AuditWriter?
     private let clusterReceiver: (@Sendable (ClusterID) -> Void)?
     /// The ID that was last passed to ``clusterReceiver``.
@@ -92,7 +90,7 @@ package struct Server: ~Copyable {
         metricsReceiver = configuration.publishMetrics
         takeRefusedClients = configuration.takeRefusedClients
         backupProblem = configuration.backupProblem
-        readHTTPOverload = configuration.readHTTPOverload
+        readHTTPLoad = configuration.readHTTPLoad
         self.files = files
         signalPolicy = SignalPolicy(hasTerminal: SignalPolicy.dependsOnTerminal)
     }
@@ -252,10 +250,7 @@ package struct Server: ~Copyable {
             }
             // Read the clock after receiving the data, so that no timestamp is older than its event.
             let now = SystemClocks.now
-            // Claims from any port add to the work of this process.
-            replica.holders.isBehindWithRenewals =
-                loop.overload.isBehindWithRenewals(now: now.monotonic)
-                || httpOverload.isBehindWithRenewals(now: now.monotonic)
+            replica.holders.beginTurn(loop.overload, now: now.monotonic)
             for event in events { handleLoopEvent(event, now) }
             deliverDiskCompletions(now)
             if now.monotonic >= nextMetrics { reportRefusedClients(now) }

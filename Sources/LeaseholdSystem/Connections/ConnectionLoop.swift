@@ -206,6 +206,7 @@ package struct ConnectionLoop: ~Copyable {
         if !unconsumedInput.isEmpty { unconsumedInput = [:] }
         let batch = try poller.wait(atMost: timeout(until: deadline))
         overload.recordTurn(
+            holderCount: batch.holderCount,
             renewals: batch.firstDelayedHolder.map { sampleDelay(ofEvent: $0) },
             otherRequests: batch.firstDelayedNewcomer.map { sampleDelay(ofEvent: $0) })
         // Data that is decrypted in this turn is handled before the end of its connection, so further data waits.

@@ -89,15 +89,12 @@ package struct Problem: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-extension OverloadDetector {
+extension PortLoad {
     /// The problem of a lasting overload.
     /// - Parameter port: Such as "HTTP port".
     package func problem(at port: String, now: MonotonicTime) -> Problem? {
-        switch lastingOverload(now: now) {
-        case .renewals:
-            Problem(
-                .overloaded, "it lacks processor time for the renewals at its \(port), and refuses new claims",
-                next: "give it more processor time, or use longer TTLs or fewer clients")
+        switch overload.lastingOverload(now: now) {
+        case .renewals: problemWithRenewals(at: port)
         case .handshakes:
             Problem(
                 .overloaded, "it lacks processor time for the TLS handshakes at its \(port)",
@@ -107,6 +104,23 @@ extension OverloadDetector {
                 .overloaded, "it lacks processor time for the requests at its \(port), and serves holders first",
                 next: "give it more processor time, or find the clients that send so many")
         case nil: nil
+        }
+    }
+
+    private func problemWithRenewals(at port: String) -> Problem {
+        let shortage = "it lacks processor time for the renewals at its \(port)"
+        let remedy = "give it more processor time, or use longer TTLs or fewer clients"
+        return switch cause {
+        case .severalIdentities, .identity(.anonymous):
+            Problem(.overloaded, "\(shortage), and refuses new claims", next: remedy)
+        case .identity(let identity):
+            Problem(
+                .overloaded, "\(shortage), and refuses new claims of \(identity), which sends the most",
+                next: "\(remedy); if that client misbehaves, stop it with leasehold rule block")
+        case .otherInput:
+            Problem(
+                .overloaded, "\(shortage), because their connections carry much other input",
+                next: "find the clients that send so much, or give it more processor time")
         }
     }
 }

@@ -1,0 +1,72 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
+
+/// Applies the ``HolderPriority`` to HTTP connections.
+///
+/// A gateway does not know the rules. So a connection gets priority only when the cluster has confirmed a renewal, which
+/// proves the caller's right to hold.
+extension GatewayCore {
+    /// Whether a result shows that the caller has a live claim. Kubernetes clients renew by writing a record.
+    private func confirmsClaim(_ result: RequestResult, of client: Int) -> Bool {
+        switch result {
+        case .done(.renewed(let range)): driver[client].renewedClaims[range].contains { $0.status.isRenewable }
+        case .done(.outcome(.recordWritten(_, _, let status))): status.isRenewable
+        default: false
+        }
+    }
+
+    /// Gives a connection priority if a result confirms a renewal.
+    mutating func recordResult(_ result: RequestResult, of client: Int, on id: ConnectionID, _ now: MonotonicTime) {
+        // The result of an abandoned request can arrive after another caller has begun to use the connection.
+        guard client == connections[id.slot].client, confirmsClaim(result, of: client) else { return }
+        let identity = clients[client].lastRenewal?.identity ?? identity(of: client, on: id)
+        clients[client].lastRenewal = (identity, now)
+        // A proxy can send the credentials of several callers over one connection.
+        let mayBeShared = if case .credential? = connections[id.slot].caller { true } else { false }
+        holders.recordRenewal(on: id, sender: mayBeShared ? nil : identity, now: now)
+        driver.setHolder(id, true)
+    }
+
+    /// Counts input before it is parsed, so that probes, refused requests and fragments count too.
+    mutating func recordRead(on id: ConnectionID, _ now: MonotonicTime) {
+        holders.recordRead(on: id)
+        holders.expirePriority(of: id, now: now)
+        driver.setHolder(id, holders.includes(id))
+        if holders.includes(id) { shares.guaranteeRenewal(to: connections[id.slot].owner) }
+    }
+
+    /// Counts the request of an accepted caller.
+    /// - Throws: 429 if the request asks for a new claim, and the load of this server does not allow that.
+    mutating func admit(_ request: RoutedRequest, on id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
+        let client = connections[id.slot].client
+        driver.recordRequest(on: id)
+        if let renewal = clients[client].lastRenewal, now - renewal.time < HolderPriority.lifetime {
+            holders.recordRequest(of: renewal.identity, on: id)
+        }
+        guard request.claimEffect == .creates else { return }
+        let name = identity(of: client, on: id).bytes
+        if unsafe holders.load.admitsNewClaim(of: name.span.bytes, now: now) { return }
+        var error = HTTPError(.overloaded, "nothing was done: \(HolderPriority.refusalMessage)")
+        error.retryDelay = Int(HolderPriority.retryDelay.rawValue / Nanoseconds.seconds(1).rawValue)
+        throw error
+    }
+
+    /// The identity for which a client acts. All credentials of an identity count as one sender.
+    ///
+    /// A credential is anonymous until a node has named its identity. That node applies its own load to the first request.
+    private func identity(of client: Int, on id: ConnectionID) -> Identity {
+        if case .certificate(let identity)? = connections[id.slot].caller { return identity }
+        return Identity(driver[client].identity) ?? .anonymous
+    }
+}
+
+extension ClaimStatus {
+    fileprivate var isRenewable: Bool {
+        switch self {
+        case .holding, .waiting: true
+        case .ending, .ended, .unknown: false
+        }
+    }
+}

@@ -89,7 +89,8 @@ package struct NextDirectory: Hashable, Sendable {
 package enum AutomationTimes {
     /// How long a learner has to be caught up before it votes.
     package static let promotionDelay = Nanoseconds.seconds(10)
-    /// After this time, the status says how far a learner is behind. As long without any progress is a problem.
+    /// After this time, the status says how far a learner is behind. A learner that makes no progress for this time
+    /// is reported as a problem.
     static let catchUpTime = Nanoseconds.seconds(60)
     /// How long a member has to be silent before another directory with its name replaces it.
     package static let replacementDelay = Nanoseconds.seconds(30)

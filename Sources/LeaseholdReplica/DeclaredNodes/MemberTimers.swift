@@ -12,7 +12,7 @@ struct MemberTimers: Sendable {
         let id: NodeID
         let lastAt: MonotonicTime?
         let unanswered: Nanoseconds
-        let catchUp: CatchUp
+        let catchUp: CatchUpProgress
     }
 
     /// The maximum time per sample. A node that was paused has observed nothing.
@@ -30,7 +30,7 @@ struct MemberTimers: Sendable {
     func unanswered(_ id: NodeID) -> Nanoseconds { contacts.first { $0.id == id }?.unanswered ?? .zero }
 
     /// How a member has been catching up with this leader.
-    func catchUp(of id: NodeID) -> CatchUp { contacts.first { $0.id == id }?.catchUp ?? CatchUp() }
+    func catchUp(of id: NodeID) -> CatchUpProgress { contacts.first { $0.id == id }?.catchUp ?? CatchUpProgress() }
 
     /// Counts the time since the last call, in a leader that reaches a majority.
     mutating func sample(
@@ -55,7 +55,7 @@ struct MemberTimers: Sendable {
         }
         contacts = peers.map { peer in
             let isFitToVote = self[peer.id].caughtUp >= AutomationTimes.promotionDelay
-            var catchUp = isFitToVote ? CatchUp() : catchUp(of: peer.id)
+            var catchUp = isFitToVote ? CatchUpProgress() : catchUp(of: peer.id)
             catchUp.record(peer, snapshots[peer.id], step: step)
             return Contact(
                 id: peer.id, lastAt: peer.lastContactAt,

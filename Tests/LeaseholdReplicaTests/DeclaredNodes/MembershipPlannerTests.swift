@@ -149,7 +149,7 @@ final class MembershipPlannerTests: XCTestCase {
         XCTAssertEqual(
             step(after: 70, matchIndex: { min($0, 10) }), .blocked("node 4 at d is 990 entries behind, \(stalls)"))
         XCTAssertEqual(
-            step(after: 75, snapshotKiB: { $0 % 10 }),
+            step(after: 75, snapshotKiB: { $0 % 30 == 0 ? 0 : 5 }),
             .blocked("node 4 at d has received 5 of 1024 KiB of a snapshot, \(stalls)"))
     }
 }

@@ -3,15 +3,15 @@ internal import LeaseholdJournal
 internal import Raft
 
 /// How a member catches up with the log, as one leader has seen it in its own term.
-struct CatchUp: Sendable {
+struct CatchUpProgress: Sendable {
     /// For how long the member has not been fit to vote.
     private(set) var duration = Nanoseconds.zero
     /// For how long it has confirmed neither further entries nor further bytes of a snapshot.
     private(set) var timeWithoutProgress = Nanoseconds.zero
     private var matchIndex = LogIndex.zero
     private var transfer: OutgoingSnapshot?
-    /// The furthest position in a snapshot. A transfer that begins again has made no progress until it gets further.
-    private var furthest = (snapshot: LogIndex.zero, offset: 0)
+    /// The last position in a snapshot that the member has confirmed. It outlasts a transfer that times out and is resumed.
+    private var confirmed = (snapshot: LogIndex.zero, offset: 0)
 
     /// Whether parts of a snapshot are arriving. On a slow link, they delay the member's other answers.
     var isReceivingSnapshot: Bool { (transfer?.offset ?? 0) > 0 && timeWithoutProgress < OutgoingSnapshot.timeout }
@@ -20,8 +20,8 @@ struct CatchUp: Sendable {
     /// - Parameter step: The time since the last sample.
     mutating func record(_ peer: PeerProgress, _ transfer: OutgoingSnapshot?, step: Nanoseconds) {
         var hasProgressed = peer.isCaughtUp || peer.matchIndex > matchIndex
-        if let transfer, transfer.offset > 0, (transfer.id.lastIndex, transfer.offset) > furthest {
-            furthest = (transfer.id.lastIndex, transfer.offset)
+        if let transfer, transfer.offset > 0, (transfer.id.lastIndex, transfer.offset) != confirmed {
+            confirmed = (transfer.id.lastIndex, transfer.offset)
             hasProgressed = true
         }
         duration = duration + step

@@ -61,8 +61,8 @@ int32_t leasehold_address_is_assigned(const leasehold_address *address);
 // Writes an IP address with its port, IPv6 in brackets. Returns 0, or -1 for another kind of address.
 int32_t leasehold_address_text(const leasehold_address *address, char *buffer, size_t capacity);
 int32_t leasehold_address_unix(const char *path, leasehold_address *address);
-// Resolves a name, which may wait for a name server. Returns the number of addresses. With a reason, it returns 0 if
-// the name is reported to have no address, and -1 after any other failure.
+// Resolves a name, which may wait for a name server. Returns the number of addresses. Returns 0 if the name is
+// reported to have no address, and -1 after any other failure. In both cases, it writes the reason.
 int32_t leasehold_resolve(
     const char *host, uint16_t port, leasehold_address *addresses, int32_t capacity, char *reason, size_t reason_size);
 // [::] stands for all addresses of both families, and for 0.0.0.0 on a system without IPv6.

@@ -15,7 +15,7 @@ extension Subcommand {
         flags: [
             .value("config", "FILE", "the configuration file of the node (default LEASEHOLD_SERVE_CONFIG)"), .nodes,
             .nodeName,
-            .boolean("force", "restore although a declared node has a leader"),
+            .boolean("force", "restore although the old cluster may still be working"),
             .value("data", "DIR", "the node's data directory (default /var/lib/leasehold)"),
             .value(
                 "quarantine", "TIME",
@@ -85,7 +85,7 @@ extension Subcommand {
     /// A restore would take a voter from a working cluster, and start a second one beside it.
     ///
     /// After a disaster, nodes are silent, or their names are gone. But a name server that does not answer may hide a
-    /// working cluster.
+    /// working cluster, and so may a node that refuses this command's TLS settings.
     private static func requireNoLeader(among declaration: Declaration) throws(CommandError) {
         let lookupTime = Nanoseconds.seconds(30)
         let answerTime = Nanoseconds.seconds(2)
@@ -97,6 +97,14 @@ extension Subcommand {
                 .usage,
                 "nothing was restored: the node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a "
                     + "leader. With --force this node starts a second cluster, which the other nodes do not join")
+        }
+        for failure in probe.failures where failure.address != declaration.own.clientAddress {
+            guard failure.cause.isAboutSettings, failure.cause != .wrongPort else { continue }
+            throw CommandError(
+                .usage,
+                "nothing was restored: the node at \(failure.address) is running, but does not say whether it has a leader "
+                    + "(\(failure.detail)). Give the same settings as to leasehold serve, or stop all old nodes, or use --force"
+            )
         }
         guard let unresolved = addresses.first(where: { probe.isUnresolved($0) }) else { return }
         throw CommandError(

@@ -191,3 +191,13 @@ def test_no_log_and_no_data_file_contains_a_private_key(cluster, identity, unacc
     for path in filter(pathlib.Path.is_file, pathlib.Path(cluster.directory).glob("**/*")):
         name, content = path.name, path.read_bytes()
         assert b"PRIVATE KEY" not in content and not any(key in content for key in keys), f"{name} contains a key"
+
+
+def test_restore_without_tls_does_not_take_refusing_nodes_for_absent(stage):
+    cluster = SecureCluster(stage, "working")
+    cluster.start()
+    backup = f"{stage.directory}/backup"
+    cluster.admin.value(None, "backup", "save", backup)
+    flags = ["--nodes", cluster.endpoints, "--node-name", cluster.nodes[1].client_address, "--data", f"{stage.directory}/new"]
+    error = cluster.line("").failure(64, "usage", "backup", "restore", backup, "--drop", "rules", *flags)
+    assert "does not say whether it has a leader" in error["message"]

@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: "The cluster grants no new leases, or Prometheus cannot scrape its leader."
           description: "leasehold status names the cause, such as a lost majority, full or hung disks, expired certificates or a quarantine."
-      # A correct restore has no second leader. Without the problem, two leaders are only a matter of scrape times.
+      # A correct restore has no second leader. Scrapes around an election can show two leaders too, so the rule also needs the problem.
       - alert: LeaseholdTwoClusters
         expr: >-
           count by (job) (leasehold_raft_is_leader == 1) > 1

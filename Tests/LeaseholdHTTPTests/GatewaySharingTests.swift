@@ -254,10 +254,12 @@ final class GatewaySharingTests: XCTestCase {
             XCTAssertEqual(gateway.answerAll(of: 1, with: answer), 1)
             return gateway.connections[connection].isHolder
         }
-        XCTAssertFalse(isHolder(after: .renewed(0..<0)))
+        XCTAssertFalse(isHolder(after: .outcome(.recordWritten(version: 1, claim: ClaimID(1), .unknown))))
         XCTAssertTrue(isHolder(after: .outcome(.recordWritten(version: 1, claim: ClaimID(1), .waiting(position: 1)))))
         gateway.now = gateway.now + HolderPriority.lifetime
         gateway.receive(GatewayHarness.request("GET /livez"), on: connection)
+        XCTAssertTrue(gateway.connections[connection].isHolder, "the input could be the renewal of a long lease")
+        gateway.turn()
         XCTAssertFalse(gateway.connections[connection].isHolder)
     }
 }

@@ -59,6 +59,20 @@ final class SharedConnectionsTests: XCTestCase {
         XCTAssertEqual(fleet.count { loopback.input(of: $0.far) == [1] }, fleet.count)
     }
 
+    func testNewcomersReadLittleWhileHoldersWait() throws {
+        let loopback = try LoopbackConnections(maxConnections: 512)
+        let greedy = try (0..<16).map { try open(loopback, as: "client/greedy\($0)") }
+        let fleet = try (0..<150).map { _ in try open(loopback, as: "client/fleet") }
+        for pair in greedy { _ = loopback.send(bytes(kibibytes: 8), to: pair.near) }
+        for pair in fleet {
+            loopback.loop.setHolder(pair.far, true)
+            _ = loopback.send([1], to: pair.near)
+        }
+        try loopback.turn()
+        XCTAssertEqual(fleet.count { loopback.input(of: $0.far) == [1] }, HolderPriority.holdersPerTurn)
+        XCTAssertEqual(greedy.reduce(0) { $0 + loopback.input(of: $1.far).count }, 16 << 10)
+    }
+
     func testReadyClientsDelayNeitherPeersNorWakeUps() throws {
         _ = CurrentProcess.raiseDescriptorLimit()
         // Unix sockets deliver data before the write returns.

@@ -47,7 +47,7 @@ package struct HolderPriority: Sendable {
     }
 
     /// Gives a connection priority. Only an identity with the right to hold may earn that.
-    /// - Parameter sender: The identity that answers for all further input of the connection, if there is one.
+    /// - Parameter sender: The identity for which later reads of the connection count. Nil for a shared connection.
     package mutating func recordRenewal(on connection: ConnectionID, sender: Identity?, now: MonotonicTime) {
         while renewals.count <= connection.slot { renewals.append(nil) }
         renewals[connection.slot] = Renewal(connection: connection, sender: sender, time: now)
@@ -77,7 +77,7 @@ package struct HolderPriority: Sendable {
         let isBehindWithRenewals = overload.isBehindWithRenewals(now: now)
         load = PortLoad(overload, cause: isBehindWithRenewals ? shares.cause : load.cause)
         if isCountingReads {
-            // The connections of one identity can be ready in a row, so the shares cover several rounds of all.
+            // Remember several reads of each connection. Over a shorter time, one identity's burst would decide.
             if shares.total >= 4 * max(renewals.count, Self.holdersPerTurn) { shares.halve() }
             shares.addReads(overload.holderReadCount)
         } else if !isBehindWithRenewals, shares.total > 0 {

@@ -18,12 +18,12 @@ package enum OverloadCause: Hashable, Sendable {
 
 /// Counts whose connections a server reads while renewals are late, and finds the ``OverloadCause``.
 ///
-/// The server then reads as fast as it can, so an identity's share of the reads is its share of the server's capacity.
+/// The server then reads as fast as it can, so an identity's share of the reads estimates its share of the capacity.
 /// An identity's new claims are refused if the holders have a third of the reads even without the busiest *other*
 /// identity. So no single sender can have another refused, and neither can input without a known sender.
 ///
-/// A flood does not hide a real overload either. Ready connections take turns, so holders that need the whole capacity
-/// get less than a third only if one round takes three renewal intervals. Their leases have ended by then.
+/// Ready connections take turns. So the holders of a real overload keep that third beside a flood, unless the flood has more
+/// than twice as many connections.
 struct ReadShares: Sendable {
     /// All reads, including those without a known sender.
     private(set) var total = 0

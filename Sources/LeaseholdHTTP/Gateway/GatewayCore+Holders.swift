@@ -21,8 +21,8 @@ extension GatewayCore {
     mutating func recordResult(_ result: RequestResult, of client: Int, on id: ConnectionID, _ now: MonotonicTime) {
         // The result of an abandoned request can arrive after another caller has begun to use the connection.
         guard client == connections[id.slot].client, confirmsClaim(result, of: client) else { return }
-        let identity = clients[client].lastRenewal?.identity ?? identity(of: client, on: id)
-        clients[client].lastRenewal = (identity, now)
+        let identity = clients[client].holder ?? identity(of: client, on: id)
+        clients[client].holder = identity
         // A proxy can send the credentials of several callers over one connection.
         let mayBeShared = if case .credential? = connections[id.slot].caller { true } else { false }
         holders.recordRenewal(on: id, sender: mayBeShared ? nil : identity, now: now)
@@ -30,11 +30,23 @@ extension GatewayCore {
     }
 
     /// Counts input before it is parsed, so that probes, refused requests and fragments count too.
-    mutating func recordRead(on id: ConnectionID, _ now: MonotonicTime) {
+    mutating func recordRead(on id: ConnectionID) {
+        guard holders.includes(id) else { return }
         holders.recordRead(on: id)
+        shares.guaranteeRenewal(to: connections[id.slot].owner)
+    }
+
+    /// Ends the priority of a connection if its last renewal is too old. Each response calls this.
+    mutating func expirePriority(of id: ConnectionID, _ now: MonotonicTime) {
+        guard holders.includes(id) else { return }
         holders.expirePriority(of: id, now: now)
-        driver.setHolder(id, holders.includes(id))
-        if holders.includes(id) { shares.guaranteeRenewal(to: connections[id.slot].owner) }
+        if !holders.includes(id) { driver.setHolder(id, false) }
+    }
+
+    /// Lets priority expire even without a response, if the caller has no client any more, as after a block.
+    mutating func expirePriorityOfFormerCaller(_ id: ConnectionID, _ now: MonotonicTime) {
+        guard settings.policy.isEncrypted, holders.includes(id) else { return }
+        if connections[id.slot].caller.flatMap(identities.client) == nil { expirePriority(of: id, now) }
     }
 
     /// Counts the request of an accepted caller.
@@ -42,9 +54,7 @@ extension GatewayCore {
     mutating func admit(_ request: RoutedRequest, on id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
         let client = connections[id.slot].client
         driver.recordRequest(on: id)
-        if let renewal = clients[client].lastRenewal, now - renewal.time < HolderPriority.lifetime {
-            holders.recordRequest(of: renewal.identity, on: id)
-        }
+        if let holder = clients[client].holder { holders.recordRequest(of: holder, on: id) }
         guard request.claimEffect == .creates else { return }
         let name = identity(of: client, on: id).bytes
         if unsafe holders.load.admitsNewClaim(of: name.span.bytes, now: now) { return }

@@ -104,7 +104,7 @@ extension GatewayCore {
     package mutating func receive(_ id: ConnectionID, isAbandoned: Bool = false, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         connections[id.slot].isAbandoned = isAbandoned
-        recordRead(on: id, now)
+        recordRead(on: id)
         if connections[id.slot].requestBeganAt == nil { connections[id.slot].requestBeganAt = now }
         enqueue(id)
     }
@@ -271,6 +271,7 @@ extension GatewayCore {
         let keepsConnection = connections[id.slot].keepsConnection && !connections[id.slot].isRetired
         release(.bodies, of: id)
         release(.checks, of: id)
+        expirePriority(of: id, now)
         metrics.count(response.status)
         output.removeAll(keepingCapacity: true)
         response.encode(

@@ -191,6 +191,7 @@ package struct GatewayCore {
                 if predatesWarning || age >= ClientTrouble.connectionLifetime { retire(id, now) }
                 guard isCurrent(id) else { continue }
             }
+            expirePriorityOfFormerCaller(id, now)
             let unreadBytes = driver.queuedBytes(for: id)
             if unreadBytes == 0 || unreadBytes < connections[slot].unreadBytes { connections[slot].lastReadAt = now }
             connections[slot].unreadBytes = unreadBytes

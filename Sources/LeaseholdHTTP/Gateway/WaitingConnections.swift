@@ -10,8 +10,8 @@ struct WaitingConnections {
     private(set) var watches: [(handle: WatchHandle, connection: ConnectionID)?] = []
     /// Why the nodes no longer accept the caller, if so.
     var refusal: HTTPError?
-    /// Who the caller is, and when the cluster last confirmed one of its renewals.
-    var lastRenewal: (identity: Identity, time: MonotonicTime)?
+    /// The identity of the caller, once the cluster has confirmed one of its renewals.
+    var holder: Identity?
 
     /// Records which connection waits for a request.
     mutating func wait(for handle: RequestHandle, on connection: ConnectionID) { requests[handle] = connection }

@@ -7,7 +7,9 @@ package import LeaseholdBase
 struct SharedResources {
     /// The memory of buffers beyond ``Connection/retainedCapacity``, in bytes.
     var buffers = FairShare(capacity: 128 << 20)
-    var readTurns = ConnectionTurns()
+    /// The connections that wait to be read.
+    private var holderTurns = ConnectionTurns()
+    private var newcomerTurns = ConnectionTurns()
     let hash: SeededHash
     var nextSweep = MonotonicTime.never
     var evictionCount = 0
@@ -15,10 +17,18 @@ struct SharedResources {
     var evictedOwner: String?
 
     var isOverBudget: Bool { buffers.used > buffers.capacity }
+    var hasQueuedReads: Bool { holderTurns.ownerCount > 0 || newcomerTurns.ownerCount > 0 }
+
+    subscript(readsOf priority: Poller.Priority) -> ConnectionTurns {
+        _read { if priority == .holder { yield holderTurns } else { yield newcomerTurns } }
+        _modify { if priority == .holder { yield &holderTurns } else { yield &newcomerTurns } }
+    }
+
+    init(hash: SeededHash) { self.hash = hash }
 }
 
 extension ConnectionLoop {
-    /// The most bytes that one turn reads from clients.
+    /// The most bytes that one turn reads from holders, and from newcomers.
     static var turnReadBytes: Int { 256 << 10 }
     /// The least that an owner may read in its turn, in bytes.
     private static var minReadShare: Int { 16 << 10 }
@@ -78,6 +88,17 @@ extension ConnectionLoop {
         return slot.map { Self.sampleDelay(ofSocket: table[$0].descriptor) } ?? (.zero, SystemClocks.monotonic)
     }
 
+    /// The longest delay among a few holders of a full batch. The kernel reports the age of the newest input, so a single
+    /// sample could keep hitting a flood that sends without a pause.
+    func sampleDelay(ofHoldersFrom first: Int) -> OverloadDetector.Sample {
+        var longest = sampleDelay(ofEvent: first)
+        for quarter in 1...3 {
+            let sample = sampleDelay(ofEvent: first + quarter * HolderPriority.holdersPerTurn / 4)
+            if sample.delay > longest.delay { longest = sample }
+        }
+        return longest
+    }
+
     static func sampleDelay(ofSocket descriptor: Int32) -> OverloadDetector.Sample {
         (.milliseconds(Int64(leasehold_input_age(descriptor))), SystemClocks.monotonic)
     }
@@ -86,7 +107,7 @@ extension ConnectionLoop {
     mutating func queueRead(_ slot: Int, of owner: FairShare.Owner) {
         if table[slot].readTurn == .none {
             table[slot].readTurn = .queued
-            shared.readTurns.append(table.id(at: slot), of: owner)
+            shared[readsOf: priority(of: slot)].append(table.id(at: slot), of: owner)
         } else {
             // The poller reports a limited number of connections. Those that wait must not hide the others.
             table[slot].readTurn = .overdue
@@ -95,24 +116,33 @@ extension ConnectionLoop {
     }
 
     /// Reads from the connections whose turn it is.
-    mutating func readInTurns(_ events: inout [LoopEvent]) {
-        var remaining = Self.turnReadBytes
-        let share = max(Self.turnReadBytes / shared.readTurns.ownerCount, Self.minReadShare)
-        while remaining >= Connection.minReadSize, shared.readTurns.ownerCount > 0 {
-            remaining -= readForFirstOwner(share: min(share, remaining), &events)
+    /// - Parameter areHoldersWaiting: Whether the poller has left holders for the next turn. Long input of newcomers
+    ///   must not delay that turn, or the holders would be blamed for the backlog.
+    mutating func readInTurns(areHoldersWaiting: Bool, _ events: inout [LoopEvent]) {
+        read(.holder, atMost: Self.turnReadBytes, &events)
+        read(.newcomer, atMost: areHoldersWaiting ? Self.minReadShare : Self.turnReadBytes, &events)
+    }
+
+    private mutating func read(_ priority: Poller.Priority, atMost limit: Int, _ events: inout [LoopEvent]) {
+        var remaining = limit
+        let share = max(limit / max(shared[readsOf: priority].ownerCount, 1), Self.minReadShare)
+        while remaining >= Connection.minReadSize, shared[readsOf: priority].ownerCount > 0 {
+            remaining -= readForFirstOwner(of: priority, share: min(share, remaining), &events)
         }
     }
 
     /// Reads connections of the owner whose turn it is, until it has used its share. Returns the bytes that it has used.
     ///
     /// With only one read for each owner, a flood of long reads would leave a fleet a few renewals in each turn.
-    private mutating func readForFirstOwner(share: Int, _ events: inout [LoopEvent]) -> Int {
+    private mutating func readForFirstOwner(of priority: Poller.Priority, share: Int, _ events: inout [LoopEvent])
+        -> Int
+    {
         var used = 0
-        while let (id, ownerHasMore) = shared.readTurns.popFirstWithinTurn() {
+        while let (id, ownerHasMore) = shared[readsOf: priority].popFirstWithinTurn() {
             used += readQueued(id, atMost: share - used, &events)
             guard ownerHasMore else { break }
             if share - used < Connection.minReadSize {
-                shared.readTurns.endTurnOfFirstOwner()
+                shared[readsOf: priority].endTurnOfFirstOwner()
                 break
             }
         }

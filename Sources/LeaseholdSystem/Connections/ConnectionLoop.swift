@@ -207,7 +207,7 @@ package struct ConnectionLoop: ~Copyable {
         let batch = try poller.wait(atMost: timeout(until: deadline))
         overload.recordTurn(
             holderCount: batch.holderCount,
-            renewals: batch.firstDelayedHolder.map { sampleDelay(ofEvent: $0) },
+            renewals: batch.firstDelayedHolder.map { sampleDelay(ofHoldersFrom: $0) },
             otherRequests: batch.firstDelayedNewcomer.map { sampleDelay(ofEvent: $0) })
         // Data that is decrypted in this turn is handled before the end of its connection, so further data waits.
         var decryptions: [ConnectionID] = []
@@ -234,7 +234,7 @@ package struct ConnectionLoop: ~Copyable {
             }
         }
         for slot in earlierSockets { finishEarlierSocket(slot, &events) }
-        if shared.readTurns.ownerCount > 0 { readInTurns(&events) }
+        if shared.hasQueuedReads { readInTurns(areHoldersWaiting: batch.firstDelayedHolder != nil, &events) }
         for id in decryptions { continueDecryption(id, &events) }
         if !handshakeQueue.isEmpty { continueHandshakes(&events) }
         if nextDeadline != .never { expireDeadlines(&events) }
@@ -244,7 +244,7 @@ package struct ConnectionLoop: ~Copyable {
 
     private func timeout(until deadline: MonotonicTime) -> Nanoseconds? {
         if !deferredEvents.isEmpty || !scheduledDecryptions.isEmpty || !handshakeQueue.isEmpty { return .zero }
-        if shared.readTurns.ownerCount > 0 { return .zero }
+        if shared.hasQueuedReads { return .zero }
         let next = min(deadline, nextDeadline, shared.nextSweep, lifetimeDeadline)
         if next == .never { return nil }
         if next == .zero { return .zero }

@@ -115,7 +115,7 @@ extension PortLoad {
             Problem(.overloaded, "\(shortage), and refuses new claims", next: remedy)
         case .identity(let identity):
             Problem(
-                .overloaded, "\(shortage), and refuses new claims of \(identity), which sends the most",
+                .overloaded, "\(shortage), and refuses new claims of \(identity), its busiest holder",
                 next: "\(remedy); if that client misbehaves, stop it with leasehold rule block")
         case .otherInput:
             Problem(

@@ -155,6 +155,12 @@ WRONG_CLIENTS = [
         [(REQUESTS, "request.silent_attempts + 2 - MAX_ATTEMPTS_IN_FLIGHT", "0")],
     ),
     WrongClient(
+        "rule06_ignores_retry_after",
+        "rule06_overloaded_acquire_waits_for_retry_after",
+        "was repeated after",
+        [(REQUESTS, 'response.fields.get("retry-after", "")', '""')],
+    ),
+    WrongClient(
         "rule06_lets_backoff_delay_a_renewal",
         "rule06_pauses_of_a_renewal_stay_within_a_tenth_of_the_ttl",
         "a renewal has paused for",

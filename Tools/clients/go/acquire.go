@@ -3,6 +3,7 @@ package leasehold
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"time"
 )
 
@@ -28,6 +29,8 @@ type claimSpec struct {
 	// worker and partitionCount identify the worker of a partition group.
 	worker         uint64
 	partitionCount int
+	// onPostponed, if set, gets the end of each pause after ErrOverloaded, which can outlast the call.
+	onPostponed func(until time.Time)
 	// onHang, if set, is called when the work hangs, with the first loss or nil. It must not block.
 	onHang func(loss *Error)
 }
@@ -100,6 +103,10 @@ type acquisition struct {
 	hasWait  bool
 	failures int
 	log      standbyLog
+	// overloadRefusals counts the acquires that got ErrOverloaded with Retry-After.
+	overloadRefusals int
+	// nextAcquireAt is the end of the pause after such a refusal.
+	nextAcquireAt time.Time
 	// queued is set while the claim is polled. hasPolled says that it has had a connection of its own.
 	queued    *queuedClaim
 	hasPolled bool
@@ -166,6 +173,9 @@ func (a *acquisition) timeLeft() time.Duration {
 // requestTimeout keeps a short wait short in an outage too.
 func (a *acquisition) requestTimeout() time.Duration {
 	limit := a.client.config.RequestTimeout
+	if !a.hasWait && a.overloadRefusals > 0 {
+		return min(limit, max(a.timeLeft(), maxSilence))
+	}
 	if a.Wait == 0 || a.Wait == Forever {
 		return limit
 	}
@@ -200,7 +210,7 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 			if codeOf(status.err) != ErrHeld {
 				a.log.warn(a.client.log, "still waiting for a lease", a.name, status.err)
 			}
-			pause, timeoutErr = backoff(a.failures, minPause, maxPause), status.err
+			pause, timeoutErr = max(backoff(a.failures, minPause, maxPause), a.overloadPause()), status.err
 			if hasEnded := endReason(status.err) != ""; a.hasWait && (hasEnded || a.claimID != 0 && !a.isGranted) {
 				timeoutErr = a.notGrantedError()
 			} else if hasEnded {
@@ -296,6 +306,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 		silence:  silenceFor(a.claimTTL()),
 		ttl:      a.claimTTL(),
 		isChange: true, keepsNumber: true, allowsEarlyAttempt: true,
+		onOverload: a.postponeAcquire,
 	}
 	err := c.send(ctx, r)
 	// A grant that an administrator is ending blocks the lease until it is given up.
@@ -309,6 +320,28 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	}
 	a.claimID, a.cluster, a.accepted, a.wasAccepted = result.Claim, r.cluster, r, true
 	return result.toStatus(r.sentAt)
+}
+
+// postponeAcquire returns false if the call has no time for the pause, and another node may still accept it (rule 6).
+func (a *acquisition) postponeAcquire(delay time.Duration) bool {
+	a.overloadRefusals++
+	pause := delay + rand.N(delay/4)
+	if pause >= a.timeLeft() && a.overloadRefusals < len(a.client.endpoints) {
+		return false
+	}
+	a.nextAcquireAt = time.Now().Add(pause)
+	if a.onPostponed != nil {
+		a.onPostponed(a.nextAcquireAt)
+	}
+	return true
+}
+
+// overloadPause returns the rest of the pause before the next acquire. The renewals of a claim do not pause.
+func (a *acquisition) overloadPause() time.Duration {
+	if a.claimID != 0 {
+		return 0
+	}
+	return max(0, time.Until(a.nextAcquireAt))
 }
 
 // handleGrant checks the token of a claim that holds its lease, and gets its record.
@@ -354,6 +387,8 @@ func (a *acquisition) handleError(err error) error {
 		a.leaveQueue()
 	case failure.lastCode == errRequestExpired:
 		// The log time came from a node that was cut off for long. The cluster has now reported a fresh one.
+	case failure.Code == ErrOverloaded && a.overloadPause() > 0:
+		// Even a call without a wait retries until its timeout.
 	case a.hasWait && !failure.Class.endsStandby(a.wasAccepted):
 	case a.claimID != 0 && failure.Class.isOutage():
 	default:

@@ -75,6 +75,8 @@ func (c *Client) startAttempt(ctx context.Context, index int, m message, delay t
 	return a
 }
 
+func (a *attempt) isSent() bool { return a.state.Load() == attemptSent }
+
 // end stops the attempt, and reports whether a node may have received it.
 func (a *attempt) end() (wasSent bool) {
 	wasSent = !a.state.CompareAndSwap(attemptUnsent, attemptWithdrawn)
@@ -172,7 +174,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	defer func() {
 		timer.Stop()
 		for _, a := range slices.Clone(inFlight) {
-			if r.isAnswered && a.state.Load() == attemptSent {
+			if r.isAnswered && a.isSent() {
 				// Closing the connection would cost a slow node another handshake.
 				time.AfterFunc(r.timeToFinish(a, c.now()), a.cancel)
 				r.isUnresolved = r.isChange
@@ -254,6 +256,11 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				return failure
 			}
 			fail(a, failure)
+			delay := retryAfter(failure, a.response)
+			willPause := delay > 0 && r.onOverload != nil && r.onOverload(delay)
+			if willPause && !r.isUnresolved && !slices.ContainsFunc(inFlight, (*attempt).isSent) {
+				return failure
+			}
 			// Endpoints that have once led to a node only have an outage.
 			if mistake := failures.mistake(c.config.hasDefaultEndpoints); mistake != nil && !c.hasReachedNode.Load() {
 				return mistake

@@ -12,6 +12,8 @@ func (w *worker) stayRegistered(ctx context.Context) {
 	for failures := 1; ; failures++ {
 		spec := w.spec
 		spec.Options, spec.waitUntil = Options{TTL: w.spec.TTL, Capacity: Unlimited}, time.Time{}
+		var nextAcquireAt time.Time
+		spec.onPostponed = func(until time.Time) { nextAcquireAt = until }
 		result := w.client.runTenure(ctx, []string{name}, &spec, func(ctx context.Context, leases []*tenure) error {
 			// The claim may be from a cluster that has replaced the old one, so its index may be lower.
 			w.update(func() { w.registration, w.minIndex = leases[0], uint64(leases[0].claim.Claim) })
@@ -26,7 +28,7 @@ func (w *worker) stayRegistered(ctx context.Context) {
 		if result.err != nil && ctx.Err() == nil {
 			w.handleRequestError(&log, name, result.err, classOf(result.err).endsStandby(wasRegistered))
 		}
-		if sleep(ctx, backoff(failures, minPause, maxWorkerPause)) != nil {
+		if sleep(ctx, max(backoff(failures, minPause, maxWorkerPause), time.Until(nextAcquireAt))) != nil {
 			return
 		}
 	}

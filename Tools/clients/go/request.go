@@ -16,6 +16,9 @@ type request struct {
 	parse func(*response) error
 	// onFailure, if set, gets each attempt that fails or stays silent. It must not block.
 	onFailure func(*FailedAttempt)
+	// onOverload, if set, gets the time of Retry-After, and reports whether the caller pauses an acquire (rule 6).
+	// The request then ends, unless an attempt may take effect.
+	onOverload func(time.Duration) bool
 	// slots limits the requests of this kind. It is nil if the caller does that.
 	slots semaphore
 	// timeout defaults to that of the client.

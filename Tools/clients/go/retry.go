@@ -2,7 +2,9 @@ package leasehold
 
 import (
 	"math/rand/v2"
+	"net/http"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -13,6 +15,8 @@ const (
 	maxSilenceBackoff = 4 * time.Second
 	// maxPatience limits the silence that a renewal accepts. A node that runs answers within this time.
 	maxPatience = 10 * time.Second
+	// maxRetryAfter limits the time that Retry-After can ask for.
+	maxRetryAfter = 8 * time.Second
 	// The range of pauses between the requests of a waiter, a service member or a watch.
 	minPause, maxPause = 100 * time.Millisecond, 2 * time.Second
 )
@@ -41,6 +45,18 @@ func nextSilence(shortest, ttl time.Duration, silentAttempts int) time.Duration 
 		longest = max(shortest, min(longest, ttl/10))
 	}
 	return longest - rand.N(min(longest/2, longest-shortest)+1)
+}
+
+// retryAfter returns the time for which an overloaded node asks the client to pause, or 0. The response can be nil.
+func retryAfter(failure *Error, resp *response) time.Duration {
+	if resp == nil || resp.StatusCode != http.StatusTooManyRequests || failure.Code != ErrOverloaded {
+		return 0
+	}
+	seconds, err := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 32)
+	if err != nil {
+		return 0
+	}
+	return min(time.Duration(seconds)*time.Second, maxRetryAfter)
 }
 
 // A verdict says what the error of one attempt means for its request.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"time"
 )
 
 // A Registration is the membership of this client in a service. It is safe for concurrent use.
@@ -62,7 +63,10 @@ func (c *Client) stayRegistered(ctx context.Context, service string, options Opt
 	wasRegistered, log := false, standbyLog{}
 	for failures := 1; ; failures++ {
 		options.Value, _ = r.state()
-		result := c.runTenure(ctx, []string{service}, &claimSpec{Options: options}, func(ctx context.Context, leases []*tenure) error {
+		spec := &claimSpec{Options: options}
+		var nextAcquireAt time.Time
+		spec.onPostponed = func(until time.Time) { nextAcquireAt = until }
+		result := c.runTenure(ctx, []string{service}, spec, func(ctx context.Context, leases []*tenure) error {
 			wasRegistered, failures = true, 1
 			log.recordSuccess()
 			r.keepPublished(ctx, leases[0], options.Value)
@@ -77,7 +81,7 @@ func (c *Client) stayRegistered(ctx context.Context, service string, options Opt
 			}
 			log.warn(c.log, "cannot register", service, result.err)
 		}
-		if sleep(ctx, backoff(failures, minPause, maxPause)) != nil {
+		if sleep(ctx, max(backoff(failures, minPause, maxPause), time.Until(nextAcquireAt))) != nil {
 			return nil
 		}
 	}

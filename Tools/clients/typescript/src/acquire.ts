@@ -43,6 +43,8 @@ export interface ClaimOptions {
   readonly job?: JobKeys;
   /** Whether the cluster has accepted an earlier claim of this call. */
   readonly wasAccepted?: boolean;
+  /** Gets the end of each pause after `overloaded`, which can outlast the call. */
+  readonly onPostponed?: (until: number) => void;
   readonly callerTenures?: readonly Tenure[] | undefined;
 }
 
@@ -62,6 +64,8 @@ export class Acquisition {
   readonly #name: string;
   readonly #options: ClaimOptions;
   readonly #waitUntil: number;
+  /** The end of the wait, or of the timeout if the call has no wait. */
+  readonly #retryUntil: number;
   /** The TTL that applies until a renewal finds the claim holding. */
   readonly #waitingTtlMs: number;
   readonly #signal: AbortSignal;
@@ -73,6 +77,10 @@ export class Acquisition {
   #mark: TokenMark | undefined;
   #entry: QueueEntry | undefined;
   #failures = 0;
+  /** How often a node has answered an acquire with `overloaded` and `Retry-After`. */
+  #overloadRefusals = 0;
+  /** The end of the pause after such a refusal. */
+  #nextAcquireAt = -Infinity;
 
   constructor(
     session: Session,
@@ -85,6 +93,7 @@ export class Acquisition {
     this.#name = name;
     this.#options = options;
     this.#waitUntil = call.waitUntil;
+    this.#retryUntil = options.waitMs > 0 ? call.waitUntil : session.clock.now() + session.requests.timeoutMs;
     this.#waitingTtlMs = Math.min(options.ttlMs, options.waitMs > 0 ? WAITING_TTL_MS : Infinity);
     this.#signal = signal;
     this.#call = call;
@@ -108,7 +117,12 @@ export class Acquisition {
     this.#entry = undefined;
     const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#waitingTtlMs / 5 : Infinity);
     const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
-    await pause(clock, pauseMs, this.#signal);
+    if (this.#isPostponed()) {
+      await pause(clock, Math.min(this.#nextAcquireAt, this.#retryUntil) - clock.now(), this.#signal);
+      if (this.#nextAcquireAt >= this.#retryUntil) throw error;
+    } else {
+      await pause(clock, pauseMs, this.#signal);
+    }
     if (!this.cleanup) return;
     // A new claim must not queue behind the old one, or add to the load of a slow cluster (rule 6).
     await waitFor(clock, this.cleanup, this.#waitUntil, this.#signal);
@@ -125,7 +139,9 @@ export class Acquisition {
     const isGone = reason !== undefined && !("remaining_ms" in (error as LeaseholdError).details);
     if (isGone || code === "already_done" || this.#claim?.cluster !== requests.cluster.id) this.#claim = undefined;
     const isHopeless = endsStandby(error, this.#call.wasAccepted);
-    const isOver = clock.now() >= this.#waitUntil;
+    // Even a call without a wait retries a postponed acquire until its timeout.
+    const isPostponed = code === "overloaded" && this.#isPostponed();
+    const isOver = clock.now() >= (isPostponed ? this.#retryUntil : this.#waitUntil);
     if (reason || isRollback || isHopeless || isOver || this.#signal.aborted) this.#leaveQueue();
     this.#signal.throwIfAborted();
     if (isHopeless || (isOver && !wasQueued)) throw error;
@@ -144,7 +160,7 @@ export class Acquisition {
     const { ttlMs } = this.#options;
     let status: PollResult | undefined;
     if (!this.#claim) {
-      const limitMs = this.#options.waitMs > 0 ? Math.max(this.#waitUntil - clock.now(), MIN_REQUEST_MS) : Infinity;
+      const limitMs = Math.max(this.#retryUntil - clock.now(), MIN_REQUEST_MS);
       const deadline = clock.now() + Math.min(requests.timeoutMs, limitMs);
       // This read finds the restored cluster.
       if (requests.cluster.rollback) await requests.probe({ deadline, signal: this.#signal });
@@ -234,11 +250,28 @@ export class Acquisition {
       ttlMs: this.#waitingTtlMs,
       signal: this.#signal,
       parse: (response) => parseStatus(parseBody(response), name),
+      onOverload: (delayMs) => this.#postponeAcquire(delayMs),
       undo: (requestID, cluster) => {
         this.cleanup = this.#session.cancel({ name, cluster, ttlMs }, requestID, body.nonce);
         return this.cleanup;
       },
     });
+  }
+
+  /** Returns false if the call has no time for the pause, and another node may still accept it (rule 6). */
+  #postponeAcquire(delayMs: number): boolean {
+    const { clock, requests } = this.#session;
+    this.#overloadRefusals++;
+    const pauseEnd = clock.now() + delayMs * (1 + Math.random() / 4);
+    if (pauseEnd >= this.#retryUntil && this.#overloadRefusals < requests.endpoints.length) return false;
+    this.#nextAcquireAt = pauseEnd;
+    this.#options.onPostponed?.(pauseEnd);
+    return true;
+  }
+
+  /** Whether the next request is an acquire that has to pause. The renewals of a claim do not pause. */
+  #isPostponed(): boolean {
+    return !this.#claim && this.#session.clock.now() < this.#nextAcquireAt;
   }
 
   /** Capacities do not matter: even a reader can wait for its own read, behind a writer. */

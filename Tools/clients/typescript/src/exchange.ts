@@ -5,7 +5,7 @@ import { EARLY_ANSWER_DELAY_MS, type EarlyAttempts } from "./early-attempts.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { type Failure, Failures, kindOf, pauseError, silenceError, UnreachableError } from "./failures.js";
-import { backoff, classify, messageOf, silenceBackoff } from "./policy.js";
+import { backoff, classify, messageOf, retryAfterMs, silenceBackoff } from "./policy.js";
 import { tlsAdvice } from "./settings.js";
 import { doNothing, onAbort } from "./signals.js";
 import { asBigInt, asString, optional, parseBody, parseError, type Response } from "./wire.js";
@@ -36,6 +36,11 @@ export interface ExchangeOptions<T> {
   parse(response: Response): T;
   /** Gets each attempt that fails or stays silent. */
   readonly onFailure?: ((failure: Failure) => void) | undefined;
+  /**
+   * Gets the time of `Retry-After`, and returns whether the caller pauses an acquire (rule 6). The exchange then ends,
+   * unless an attempt may take effect.
+   */
+  readonly onOverload?: ((delayMs: number) => boolean) | undefined;
   readonly deadline: number;
   /** After how long without a response the next attempt starts. */
   readonly silenceMs: number;
@@ -286,6 +291,13 @@ export class Exchange<T> {
       }
     } catch {
       this.#handleFailure(flight, `the response of ${address} is damaged, or of an unknown version`);
+      return;
+    }
+    const delayMs = retryAfterMs(error, response);
+    const willPause = delayMs > 0 && this.#options.onOverload?.(delayMs);
+    if (willPause && !this.mayTakeEffect && !this.#flights.some(({ attempt }) => attempt.isSent)) {
+      cluster.recordFailure(flight.index);
+      this.#fail(error);
       return;
     }
     this.#handleError(flight, error, status);

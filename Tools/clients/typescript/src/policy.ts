@@ -3,11 +3,14 @@
 import { inspect } from "node:util";
 import type { ErrorCode, LossReason } from "./codes.js";
 import { LeaseholdError, LeaseLostError } from "./errors.js";
+import type { Response } from "./wire.js";
 
 /** How far the time for an attempt grows while all nodes are silent. */
 const MAX_SILENCE_BACKOFF_MS = 4000;
 /** The longest silence that a renewal accepts. A node that runs answers within this time. */
 const MAX_PATIENCE_MS = 10_000;
+/** The longest time that `Retry-After` can ask for. */
+const MAX_RETRY_AFTER_MS = 8000;
 /** After an attempt of this length, the failures of work count from the start (rule 28). */
 export const HEALTHY_ATTEMPT_MS = 30_000;
 
@@ -65,6 +68,13 @@ export function patienceFor(ttlMs: number, validForMs = Infinity): number {
 /** Returns a random pause that doubles with each failure (rule 6). */
 export function backoff(failures: number, shortestMs: number, longestMs: number, random = Math.random): number {
   return Math.min(longestMs, shortestMs * 2 ** (failures - 1)) * (0.5 + random() / 2);
+}
+
+/** Returns the time for which an overloaded node asks the client to pause, or 0. */
+export function retryAfterMs(error: LeaseholdError, { status, headers }: Response): number {
+  const text = String(headers["retry-after"]);
+  const isOverloaded = status === 429 && error.code === "overloaded";
+  return isOverloaded && /^\d{1,9}$/.test(text) ? Math.min(Number(text) * 1000, MAX_RETRY_AFTER_MS) : 0;
 }
 
 /** Returns the pause after work has failed or hung (rule 28). */

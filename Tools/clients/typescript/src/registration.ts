@@ -24,9 +24,13 @@ export async function stayRegistered(
   const log = session.standbyLog(name, `cannot register in ${name}`);
   let wasRegistered = false;
   let failures = 0;
+  let nextAcquireAt = -Infinity;
+  const onPostponed = (until: number) => {
+    nextAcquireAt = until;
+  };
   while (!signal.aborted) {
     try {
-      await holdOne(session, name, { ...options, capacity: "unlimited", waitMs: 0 }, signal, (lease) => {
+      await holdOne(session, name, { ...options, capacity: "unlimited", waitMs: 0, onPostponed }, signal, (lease) => {
         [wasRegistered, failures] = [true, 0];
         log.recordSuccess();
         return whileRegistered(lease);
@@ -35,7 +39,8 @@ export async function stayRegistered(
       if (signal.aborted) return;
       if (endsStandby(error, wasRegistered) && (!wasRegistered || options.worker)) throw error;
       if (!(error instanceof LeaseLostError)) log.recordFailure(error);
-      await pause(session.clock, backoff(++failures, 100, MAX_PAUSE_MS), signal);
+      const pauseMs = Math.max(backoff(++failures, 100, MAX_PAUSE_MS), nextAcquireAt - session.clock.now());
+      await pause(session.clock, pauseMs, signal);
     }
   }
 }

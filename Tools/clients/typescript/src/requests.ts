@@ -169,7 +169,8 @@ export class Requests implements Network {
     const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure, allowsEarlyAttempt, patienceMs } = request;
     const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
     const options = { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, isProbe, onFailure };
-    return new Exchange(this, { ...options, allowsEarlyAttempt, patienceMs, isChange: request.change !== undefined });
+    const isChange = request.change !== undefined;
+    return new Exchange(this, { ...options, allowsEarlyAttempt, patienceMs, isChange, onOverload: request.onOverload });
   }
 
   /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */

@@ -126,6 +126,10 @@ class Claim:
     #: Why the last request failed, unless the cluster has answered since.
     last_error: LeaseholdError | None = None
     failures: int = 0
+    #: How often a node has answered an acquire with `overloaded` and `Retry-After`.
+    overload_refusals: int = 0
+    #: The end of the pause after such a refusal.
+    next_acquire_at: float = -math.inf
     log: FailureLog = field(default_factory=FailureLog)
     #: Whether the cluster has ever accepted an acquire of this use.
     was_accepted: bool = False

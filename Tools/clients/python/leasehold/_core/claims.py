@@ -288,8 +288,18 @@ class ClaimTable:
                 silence=min(claim.silence, seconds / 4),
                 allows_early_attempt=True,
                 ttl=claim.renewal_ttl,
+                on_overload=lambda retry_after, now: self._postpone_acquire(claim, retry_after, now),
             )
         )
+
+    def _postpone_acquire(self, claim: Claim, retry_after: int, now: float) -> bool:
+        """Returns False if the call has no time for the pause, and another node may still accept it (rule 6)."""
+        claim.overload_refusals += 1
+        pause_end = now + retry_after * self._requests.random.uniform(1.0, 1.25)
+        if pause_end >= claim.give_up_at and claim.overload_refusals < len(self._requests.endpoints):
+            return False
+        claim.next_acquire_at = pause_end
+        return True
 
     def _send_poll(self, claim: Claim, now: float) -> None:
         """Keeps a waiting claim alive, and lets the node hold the response until the grant."""
@@ -403,6 +413,9 @@ class ClaimTable:
         elif reason is not None and options.wait:
             self.cleanups.release(claim, now)
             self._queue_again(claim, error, now)
+        elif error.code == "overloaded" and claim.id is None and now < claim.next_acquire_at:
+            # Even a call without a wait retries until its timeout.
+            self._queue_again(claim, error, now)
         elif not self._can_pass(claim, error):
             self._fail(claim, error, now)
         elif claim.phase is Phase.WAITING:
@@ -427,7 +440,7 @@ class ClaimTable:
     def _queue_again(self, claim: Claim, error: LeaseholdError, now: float) -> None:
         self._withdraw(claim, now)
         claim.phase, claim.id, claim.tenure = Phase.ACQUIRING, None, None
-        self._schedule(claim, now + self._record_failure(claim, error, now), now)
+        self._schedule(claim, max(now + self._record_failure(claim, error, now), claim.next_acquire_at), now)
 
     def _timeout_error(self, claim: Claim) -> LeaseholdError:
         errors = [self._requests.error_of(claim.request) if claim.request else None, claim.last_error]

@@ -86,7 +86,7 @@ class Membership(Activity):
             self.core.effects.append(Notice(f"cannot register in {self.options.name}: {error}"))
             return self.interrupt(error, now)
         self.log.warn(self.core.effects, f"registering in {self.options.name} again", error, now)
-        self.core.timers.set(self._register, now + self._next_pause())
+        self.core.timers.set(self._register, max(now + self._next_pause(), claim.next_acquire_at))
 
     def _next_pause(self) -> float:
         self._failures += 1

@@ -29,6 +29,8 @@ MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
 MAX_SILENCE_BACKOFF = 4.0
 #: The most seconds of silence that a renewal accepts. A node that runs answers within this time.
 MAX_PATIENCE = 10.0
+#: The most seconds that `Retry-After` can ask for.
+_MAX_RETRY_AFTER = 8
 #: A process that notices a deadline this many seconds late was paused (rule 24).
 _PAUSE_THRESHOLD = 0.1
 #: The codes of a node that knows why it cannot serve. It can take half a second to send them.
@@ -45,6 +47,13 @@ def _is_conclusive(error: LeaseholdError, status: int) -> bool:
 def _is_from_every_node(error: LeaseholdError, status: int) -> bool:
     """Whether another endpoint would refuse the request too."""
     return error.error_class == "busy" or (error.error_class == "access" and status in (401, 403))
+
+
+def _retry_after(error: LeaseholdError, response: Response) -> int:
+    """Returns the seconds for which an overloaded node asks the client to pause, or 0."""
+    text = response.fields.get("retry-after", "")
+    is_overloaded = response.status == 429 and error.code == "overloaded"
+    return min(int(text), _MAX_RETRY_AFTER) if is_overloaded and re.fullmatch("[0-9]{1,9}", text) else 0
 
 
 def _foreign_error(endpoint: str, response: Response) -> LeaseholdError | None:
@@ -120,6 +129,9 @@ class Request:
     lane: str | None = "calls"
     #: Gets the index of the endpoint and the error of each attempt that fails or stays silent.
     on_failure: Callable[[int, LeaseholdError, float], None] | None = None
+    #: Gets the seconds of `Retry-After` and the time. Returns whether the caller pauses an acquire (rule 6).
+    #: The request then ends, unless an attempt may take effect.
+    on_overload: Callable[[int, float], bool] | None = None
     #: The instance of the request ID. The default is the current one at the first attempt.
     instance: Instance | None = None
 
@@ -522,6 +534,11 @@ class RequestTable:
             return self._retry(request, attempt, LeaseholdError("wrong_cluster", message), now)
         self._end_attempt(request, attempt, is_resolved or error is None)
         if error is not None:
+            retry_after = 0 if request.is_probing else _retry_after(error, response)
+            will_pause = retry_after > 0 and request.on_overload is not None and request.on_overload(retry_after, now)
+            if will_pause and not request.may_take_effect:
+                self._record_failure(request, attempt.endpoint, error, now)
+                return self._give_up(request, error, now)
             return self._handle_error(request, attempt, error, response.status, now)
         self.preferred_endpoint = attempt.endpoint
         request.errors.pop(attempt.endpoint, None)

@@ -9,6 +9,32 @@ extension Flag {
         "ttl", "TIME", "lifetime of the certificates, such as 90d (default 5 years for nodes, 1 year for others)")
 }
 
+/// The next steps of a procedure. If an operator omits one, nothing fails until a later restart or leader change.
+private enum Reminder {
+    static let afterNewNode = """
+        Before you start the node, add it to the firewall rules and to the targets of Prometheus.
+        If HTTP clients use one name for all nodes, this certificate needs that name too: see --host.
+
+        """
+    static let afterRenewal = """
+
+        Copy each folder to its machine, including the folders of clients and administrators.
+        Then wait until every node has logged certificate_loaded.
+
+        """
+    static let afterAddedAuthority = """
+        1. Copy each folder to its machine, and wait until every node has logged certificate_loaded.
+        2. Copy ca.crt to clients with credentials, Prometheus, proxies and load balancers.
+        3. Run leasehold cert renew.
+
+        """
+    static let afterDroppedAuthority = """
+        1. Copy each folder to its machine.
+        2. Copy ca.crt to clients with credentials, Prometheus, proxies and load balancers.
+
+        """
+}
+
 /// Certificates for nodes, clients and administrators.
 extension Subcommand {
     static let certCreate = Subcommand(
@@ -93,7 +119,7 @@ extension Subcommand {
             let folder = try AuthorityFolder(arguments.positionals[0]).issue(identity, lifetime: arguments.lifetime())
             try arguments.output.write(
                 .object([("identity", .string(identity.fullName)), ("folder", .string(folder))])
-            ) { "\(folder)/ identifies \(identity.fullName)\n" }
+            ) { "\(folder)/ identifies \(identity.fullName)\n" + (kind == .node ? Reminder.afterNewNode : "") }
             return 0
         }
     }
@@ -133,7 +159,7 @@ extension Subcommand {
         let identities = try folder.renew(lifetime: arguments.lifetime()) { identity in
             hosts.filter { $0.owner == identity.fullName || ($0.owner == nil && identity.kind == .node) }.map(\.host)
         }
-        try write(identities, to: arguments.output)
+        try write(identities, to: arguments.output, reminder: Reminder.afterRenewal)
         return 0
     }
 
@@ -142,7 +168,8 @@ extension Subcommand {
         summary: "Create the next certificate authority, and trust it too.",
         details: """
             Three steps replace the CA without downtime: cert add-ca, cert renew, cert drop-old-ca. Copy the folders to their
-            machines after each one.
+            machines after each one. After the first and the last step, also copy ca.crt to clients with credentials,
+            Prometheus, proxies and load balancers.
             """,
         prerequisite: "after leasehold cert create certs", example: "leasehold cert add-ca certs"
     ) { (arguments) throws(CommandError) -> Int32 in try changeAuthorities(arguments, adds: true) }
@@ -151,8 +178,8 @@ extension Subcommand {
         name: "cert drop-old-ca", parameters: [.required("DIR")],
         summary: "Stop trusting the certificate authority that was replaced.",
         details: """
-            Copy the folders to their machines afterwards. If the key of the old CA was stolen, then restart the nodes one by
-            one: this closes connections that were made with certificates of the old CA.
+            Copy the folders to their machines afterwards, and replace every other copy of ca.crt. If the key of the old CA was
+            stolen, then restart the nodes one by one: this closes connections that were made with certificates of the old CA.
             """,
         prerequisite: "after leasehold cert add-ca and cert renew", example: "leasehold cert drop-old-ca certs"
     ) { (arguments) throws(CommandError) -> Int32 in try changeAuthorities(arguments, adds: false) }
@@ -160,15 +187,17 @@ extension Subcommand {
     private static func changeAuthorities(_ arguments: Arguments, adds: Bool) throws(CommandError) -> Int32 {
         let folder = try AuthorityFolder(arguments.positionals[0])
         if adds { try folder.addNextAuthority() } else { try folder.dropOldAuthority() }
-        let next = adds ? "copy the folders to their machines, then run leasehold cert renew" : "copy the folders again"
+        let reminder = adds ? Reminder.afterAddedAuthority : Reminder.afterDroppedAuthority
         try arguments.output.write(.object([("folder", .string(folder.path)), ("authorities", .number(adds ? 2 : 1))]))
         {
-            "\(folder.path) now trusts \(adds ? "the old and the next CA" : "the new CA only"): \(next)\n"
+            "\(folder.path) now trusts \(adds ? "the old and the next CA" : "the new CA only"). Next:\n\(reminder)"
         }
         return 0
     }
 
-    private static func write(_ identities: [SignedIdentity], to output: Output) throws(CommandError) {
+    private static func write(
+        _ identities: [SignedIdentity], to output: Output, reminder: String = ""
+    ) throws(CommandError) {
         let now = SystemClocks.wall
         let rows = identities.map { ($0, days: $0.remaining(at: now).milliseconds / 86_400_000) }
         try output.write(
@@ -188,7 +217,7 @@ extension Subcommand {
                     "\(days)",
                 ])
             }
-            return table.text
+            return table.text + reminder
         }
     }
 }

@@ -92,7 +92,9 @@ extension Subcommand {
                 arguments.output.warn(line)
             }
         }
-        try NodeListReport.write(list, done: "the nodes are changed", to: arguments.output)
+        let reminder =
+            "\nCheck that the targets of Prometheus and the endpoints of clients name exactly these nodes.\n"
+        try NodeListReport.write(list, done: "the nodes are changed", reminder: reminder, to: arguments.output)
         return 0
     }
 }
@@ -115,9 +117,11 @@ extension Flag {
 
 /// The nodes as the commands write them.
 enum NodeListReport {
-    /// Writes the list in the requested format.
-    static func write(_ list: MemberList, done: String = "", to output: Output) throws(CommandError) {
-        try output.write(json(list), done: done) { table(list) }
+    /// Writes the list in the requested format. The reminder follows the table, and is not part of the JSON.
+    static func write(
+        _ list: MemberList, done: String = "", reminder: String = "", to output: Output
+    ) throws(CommandError) {
+        try output.write(json(list), done: done) { table(list) + reminder }
     }
 
     /// `{nodes: [{id, voter, peer_address, client_address, incarnation}]}`.

@@ -100,7 +100,10 @@ struct Automation: Sendable {
         _ output: inout TurnOutput
     ) {
         guard list != declaration.list else { return }
-        output.log(.info, "nodes_declared", "the declared nodes are now \(list.names.joined(separator: ", "))")
+        output.log(
+            .info, "nodes_declared",
+            "the declared nodes are now \(list.names.joined(separator: ", ")); "
+                + "the targets of Prometheus and the endpoints of clients need this change too")
         (declaration.list, peers.declaredNames, nextCheck) = (list, list.names, now)
         // The answer was given for the old list.
         mayBootstrap = false

@@ -3,6 +3,7 @@
 import json
 import pathlib
 import shutil
+import signal
 import urllib.parse
 import urllib.request
 
@@ -15,6 +16,37 @@ from harness.ports import free_base
 FILES = TOP / "Tools/packaging/monitoring"
 
 
+class Prometheus:
+    """Runs in a folder that has the files which its configuration names."""
+
+    def __init__(self, folder, configuration, interval="1s"):
+        self._file = folder / "prometheus.yml"
+        self._interval = interval
+        self._address = f"127.0.0.1:{free_base() + 1}"
+        self._write(configuration)
+        shutil.copy(FILES / "alerts.yml", folder)
+        flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={self._address}"]
+        with open(folder / "prometheus.log", "wb") as log:
+            self._process = processes.start(["prometheus", *flags], cwd=folder, stderr=log)
+
+    def _write(self, configuration):
+        self.configuration = configuration
+        self._file.write_text(f"{configuration}global: {{scrape_interval: {self._interval}, evaluation_interval: 1s}}\n")
+
+    def reload(self, configuration):
+        self._write(configuration)
+        self._process.send_signal(signal.SIGHUP)
+
+    def query(self, expression):
+        """None if Prometheus does not answer."""
+        url = f"http://{self._address}/api/v1/query?query={urllib.parse.quote(expression)}"
+        try:
+            with urllib.request.urlopen(url, None, 5) as body:
+                return json.load(body)["data"]["result"]
+        except OSError:
+            return None
+
+
 def start_prometheus(cluster, interval="1s"):
     """Starts Prometheus with the configuration of the documentation. Returns a function that runs a query."""
     folder = pathlib.Path(cluster.identity).parent
@@ -22,22 +54,5 @@ def start_prometheus(cluster, interval="1s"):
     configuration = block("operate/metrics.md", "scrape_configs")
     for node in cluster.running:
         configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)
-    (folder / "prometheus.yml").write_text(f"{configuration}global: {{scrape_interval: {interval}, evaluation_interval: 1s}}\n")
     (folder / "prometheus.credential").write_text(secret)
-    shutil.copy(FILES / "alerts.yml", folder)
-    address = f"127.0.0.1:{free_base() + 1}"
-    with open(folder / "prometheus.log", "wb") as log:
-        processes.start(
-            ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={address}"],
-            cwd=folder,
-            stderr=log,
-        )
-
-    def query(expression):
-        try:
-            with urllib.request.urlopen(f"http://{address}/api/v1/query?query={urllib.parse.quote(expression)}", None, 5) as body:
-                return json.load(body)["data"]["result"]
-        except OSError:
-            return None
-
-    return query
+    return Prometheus(folder, configuration, interval).query

@@ -2,6 +2,7 @@ package import CommandLineToolkit
 internal import LeaseModel
 internal import LeaseStateMachine
 package import LeaseholdBase
+internal import LeaseholdClientCore
 package import LeaseholdJournal
 package import LeaseholdReplica
 internal import LeaseholdServer

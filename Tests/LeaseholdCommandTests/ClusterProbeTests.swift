@@ -68,9 +68,11 @@ private final class StatusNode: Sendable {
 }
 
 final class ClusterProbeTests: XCTestCase {
+    static let cluster = ClusterID(high: 1, low: 2)
+
     static func status(_ id: UInt64, at endpoint: Endpoint, knowing others: [(UInt64, Endpoint)] = []) -> NodeStatus {
         NodeStatus(
-            cluster: ClusterID(high: 1, low: 2), identity: NodeIdentity(node: NodeID(id), incarnation: Incarnation(9)),
+            cluster: cluster, identity: NodeIdentity(node: NodeID(id), incarnation: Incarnation(9)),
             role: .follower, term: Term(1), leader: nil, last: .zero, commit: .zero, applied: .zero, process: 1,
             clientAddress: endpoint.description, peerAddress: "", digestHigh: 0, digestLow: 0,
             members: ([(id, endpoint)] + others).map {
@@ -141,7 +143,8 @@ final class ClusterProbeTests: XCTestCase {
     func testSilenceIsNoConfirmation() throws {
         let silent = try StatusNode { _ in nil }
         XCTAssertFalse(
-            try ClusterProbe.waitUntilApplied(.zero, at: [silent.endpoint], within: .milliseconds(1)).isComplete)
+            try ClusterProbe.waitUntilApplied(.zero, in: Self.cluster, at: [silent.endpoint], within: .milliseconds(1))
+                .isComplete)
         silent.stop()
     }
 
@@ -150,9 +153,18 @@ final class ClusterProbeTests: XCTestCase {
         let gone = listener.endpoint
         _ = consume listener
         let node = try StatusNode { Self.status(3, at: $0, knowing: [(2, gone)]) }
-        let nodes = try ClusterProbe.waitUntilApplied(.zero, at: [node.endpoint], within: .seconds(20))
+        let nodes = try ClusterProbe.waitUntilApplied(
+            .zero, in: Self.cluster, at: [node.endpoint], within: .seconds(20))
         XCTAssertEqual(nodes.applied, [NodeID(3)])
         XCTAssertEqual(nodes.missing, [NodeID(2)])
+        node.stop()
+    }
+
+    func testNodeOfAnotherClusterConfirmsNothing() throws {
+        let node = try StatusNode { Self.status(1, at: $0) }
+        let other = ClusterID(high: 9, low: 9)
+        let nodes = try ClusterProbe.waitUntilApplied(.zero, in: other, at: [node.endpoint], within: .milliseconds(100))
+        XCTAssertEqual(nodes.applied, [])
         node.stop()
     }
 

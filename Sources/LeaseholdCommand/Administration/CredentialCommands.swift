@@ -122,7 +122,7 @@ extension Subcommand {
                 "there is no credential \(number), or it was revoked before; leasehold credential list shows all")
         }
         let nodes = try ClusterProbe.waitUntilApplied(
-            index, at: try arguments.endpoints(), within: try arguments.timeout())
+            index, in: session.clusterID, at: try arguments.endpoints(), within: try arguments.timeout())
         let result = JSON.object([
             ("id", .decimalString(number)), ("unconfirmed_nodes", .array(nodes.missing.map { .number($0.rawValue) })),
         ])

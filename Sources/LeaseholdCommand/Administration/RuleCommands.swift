@@ -151,7 +151,7 @@ extension Subcommand {
         let index = try session.get(identity, stale: false).metadata.index
         let credentials = try session.readCredentials().filter { $0.creator == identity }.map(\.id.description)
         let nodes = try ClusterProbe.waitUntilApplied(
-            index, at: try arguments.endpoints(), within: try arguments.timeout())
+            index, in: session.clusterID, at: try arguments.endpoints(), within: try arguments.timeout())
         let result = JSON.object([
             ("identity", .string(identity)), ("blocked", .bool(true)),
             ("confirmed_nodes", .array(nodes.applied.map { .number($0.rawValue) })),

@@ -184,6 +184,9 @@ package struct ClientSession: ~Copyable {
     /// The time left until the command's timeout ends.
     package var remaining: Nanoseconds { max(deadline - SystemClocks.monotonic, .zero) }
 
+    /// The cluster that the client uses.
+    var clusterID: ClusterID { loop.cores[coreIndex].clusterID }
+
     /// The claims in the answer to a renewal. They are valid until the next request.
     package func renewedClaims(in range: Range<Int>) -> [RenewedClaim] {
         Array(loop.cores[coreIndex].renewedClaims[range])

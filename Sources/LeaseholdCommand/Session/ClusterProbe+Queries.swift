@@ -35,14 +35,15 @@ extension ClusterProbe {
     }
 
     /// Waits until some node answers, and all nodes that answer have applied an entry, or until the timeout.
+    /// - Parameter cluster: The cluster of the entry. Nodes of other clusters count as silent.
     package static func waitUntilApplied(
-        _ index: LogIndex, at endpoints: [Endpoint], within timeout: Nanoseconds
+        _ index: LogIndex, in cluster: ClusterID, at endpoints: [Endpoint], within timeout: Nanoseconds
     ) throws(CommandError) -> Confirmation {
         let deadline = SystemClocks.monotonic + timeout
         var confirmation = Confirmation()
         while SystemClocks.monotonic < deadline {
             let probe = try askOrFail(.statusOfMembers, at: endpoints, within: deadline - SystemClocks.monotonic)
-            let statuses = probe.nodes.map(\.status)
+            let statuses = probe.nodes.map(\.status).filter { $0.cluster == cluster }
             // A later round may have too little time to hear a node again.
             let applied = confirmation.applied + statuses.filter { $0.applied >= index }.map(\.identity.node)
             let members = statuses.max { $0.applied < $1.applied }?.members.map(\.node) ?? confirmation.missing
@@ -76,7 +77,8 @@ extension ClusterProbe {
         case certain(ClusterID)
         /// This endpoint leads to a restored cluster, and the others that have answered lead to its predecessor.
         case restored(at: Endpoint)
-        /// The cluster with a leader may be a stranger beside an outage of production. Not even a `revoke` must reach it.
+        /// The cluster with a leader may be a stranger beside an outage of production, or a slow name server has hidden all
+        /// nodes. Not even a `revoke` must be sent before the client's own survey has passed.
         case ambiguous
         case nothing
     }
@@ -100,6 +102,7 @@ extension ClusterProbe {
         if endpoints.count > 1, let mistake = probe.mistake(areDefault: areDefault) { throw mistake }
         if let conflict = probe.answers.conflict { throw CommandError(conflict) }
         let answers = probe.answers.all
+        if answers.isEmpty, probe.pendingLookup != nil { return .ambiguous }
         guard let leading = answers.first(where: \.hasLeader) else { return .nothing }
         if probe.answers.isNamedByMajority(leading.cluster, of: probe.addresses) { return .certain(leading.cluster) }
         let others = answers.map(\.cluster).filter { $0 != leading.cluster }

@@ -155,7 +155,7 @@ package struct ClusterProbe: ~Copyable {
         defer { line.clear() }
         for endpoint in endpoints { probe.dialOnce(endpoint, .named) }
         while let end = probe.waitEnd, SystemClocks.monotonic < end {
-            let pendingLookup = probe.targets.first { $0.dialedAt == nil && !$0.isDone }?.endpoint
+            let pendingLookup = probe.pendingLookup
             if let pendingLookup { line.update { "waiting for the name server to resolve \(pendingLookup)" } }
             let nextUpdate = pendingLookup == nil ? .never : line.nextUpdate
             try probe.loop.wait(until: min(end, probe.nextRedial, nextUpdate), into: &probe.events)
@@ -195,6 +195,9 @@ package struct ClusterProbe: ~Copyable {
         let dialedAt = targets.first { $0.endpoint == endpoint }?.dialedAt ?? .never
         return !loop.hasLookedUp(endpoint) || dialedAt > deadline - answerTime
     }
+
+    /// The first endpoint whose name is still being looked up.
+    var pendingLookup: Endpoint? { targets.first { $0.dialedAt == nil && !$0.isDone }?.endpoint }
 
     /// How many connections were dialed, to the endpoints and to the addresses of their names.
     var dialCount: Int { targets.count }

@@ -316,7 +316,8 @@ uint64_t leasehold_remote_network(int32_t descriptor) {
 int32_t leasehold_remote_is_local(int32_t descriptor) {
     struct sockaddr_storage name = {0};
     socklen_t length = sizeof name;
-    if (peer_name(descriptor, &name, &length) < 0) return 0;
+    // After a reset, only this side's address is known. Other machines cannot reach a loopback address.
+    if (peer_name(descriptor, &name, &length) < 0 && getsockname(descriptor, (struct sockaddr *)&name, &length) < 0) return 0;
     leasehold_address address;
     copy_address(&address, (const struct sockaddr *)&name, sizeof name);
     return leasehold_address_is_local(&address);

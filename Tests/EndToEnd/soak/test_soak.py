@@ -10,13 +10,13 @@ import time
 import pytest
 
 from harness import libraries
-from harness.declared import DeclaredCluster
 from harness.driver import check_exclusion
 from harness.paths import TOP
 from harness.timing import boot_time, in_time, say, wait_for
 from harness.workload import SDKLoad
 from soak import checks
 from soak.clients import LOCK, NAMES, TTL, ClientFactory, SteadyClient
+from soak.cluster import fill_caches, new_cluster
 from soak.faults import Faults
 from soak.samples import take_sample
 
@@ -29,25 +29,6 @@ SAMPLE_INTERVAL = 5
 BULK_LEASES = 10_000
 #: Their release must not be mistaken for their expiration.
 MAX_RELEASE_SECONDS = 5
-
-
-def start_cluster(stage, lan):
-    """Returns a cluster whose bounded tables are full after the warm-up. With the defaults, they would grow for hours."""
-    cluster = DeclaredCluster(stage, machines=3, lan=lan, snapshot_log=1 << 20)
-    cluster.start()
-    cluster.line.value(None, "settings", "set", "retention", "2m")
-
-    # No setting shrinks the 16 MiB of events that a node keeps for watches.
-    def fill_event_log(name):
-        client = cluster.client(timeout=60, attempt=5, identity=b"admin/admin")
-        claim = client.acquire(name, 600)[0]
-        for number in range(300):
-            client.update(claim, name, b"%4096d" % number)
-        client.release(claim, name)
-
-    with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        list(pool.map(fill_event_log, [f"fill/{number}" for number in range(16)]))
-    return cluster
 
 
 class Soak:
@@ -160,7 +141,9 @@ def built_drivers():
 @pytest.mark.alone
 @pytest.mark.nightly
 def test_guarantees_hold_and_nothing_grows_with_a_fault_every_minute(built_drivers, stage, lan):
-    cluster = start_cluster(stage, lan)
+    cluster = new_cluster(stage, lan)
+    cluster.start()
+    fill_caches(cluster)
     factory = ClientFactory(stage, cluster)
     with contextlib.closing(factory.lab), open(SAMPLES, "wb", buffering=0) as file:
         soak = Soak(cluster, factory, file)

@@ -73,6 +73,19 @@ final class SharedConnectionsTests: XCTestCase {
         XCTAssertEqual(greedy.reduce(0) { $0 + loopback.input(of: $1.far).count }, 16 << 10)
     }
 
+    func testLongInputOfOneHolderTakesAtMostHalfOfATurnWhileHoldersWait() throws {
+        let loopback = try LoopbackConnections(maxConnections: 512)
+        let greedy = try (0..<8).map { _ in try open(loopback, as: "client/greedy") }
+        let fleet = try (0..<150).map { _ in try open(loopback, as: "client/fleet") }
+        for pair in greedy + fleet { loopback.loop.setHolder(pair.far, true) }
+        for pair in greedy { _ = loopback.send(bytes(kibibytes: 32), to: pair.near) }
+        for pair in fleet { _ = loopback.send([1], to: pair.near) }
+        try loopback.turn()
+        let servedRenewals = fleet.count { loopback.input(of: $0.far) == [1] }
+        XCTAssertEqual(servedRenewals, HolderPriority.holdersPerTurn - greedy.count)
+        XCTAssertLessThanOrEqual(greedy.reduce(0) { $0 + loopback.input(of: $1.far).count }, 68 << 10)
+    }
+
     func testReadyClientsDelayNeitherPeersNorWakeUps() throws {
         _ = CurrentProcess.raiseDescriptorLimit()
         // Unix sockets deliver data before the write returns.

@@ -1,6 +1,6 @@
 /// Whose load keeps a server behind with renewals. It decides whose new claims are refused.
 package enum OverloadCause: Hashable, Sendable {
-    /// Input that belongs to no holder, such as TLS records without a request. Refusing claims would not help.
+    /// Input that belongs to no holder, such as HTTP probes without a credential. Refusing claims would not help.
     case otherInput
     /// One identity. The server could keep up with all others.
     case identity(Identity)
@@ -23,7 +23,8 @@ package enum OverloadCause: Hashable, Sendable {
 /// identity. So no single sender can have another refused, and neither can input without a known sender.
 ///
 /// Ready connections take turns. So the holders of a real overload keep that third beside a flood, unless the flood has more
-/// than twice as many connections.
+/// than twice as many connections. A flood without a known sender needs fewer if the holders have several identities, because
+/// it may come from the busiest of them.
 struct ReadShares: Sendable {
     /// All reads, including those without a known sender.
     private(set) var total = 0

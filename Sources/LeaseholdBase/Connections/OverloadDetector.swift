@@ -137,6 +137,12 @@ package struct PortLoad: Sendable {
         self.cause = cause
     }
 
+    /// Whether one identity causes a lasting backlog of renewals.
+    package func blamesOneIdentity(now: MonotonicTime) -> Bool {
+        guard case .identity = cause else { return false }
+        return overload.lastingOverload(now: now) == .renewals
+    }
+
     /// Whether an identity may ask for another claim.
     package func admitsNewClaim(of identity: RawSpan, now: MonotonicTime) -> Bool {
         !(overload.isBehindWithRenewals(now: now) && cause.refusesNewClaim(of: identity))

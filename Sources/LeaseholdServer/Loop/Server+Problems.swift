@@ -13,7 +13,10 @@ extension Server {
         }
         if let readHTTPLoad { replica.httpLoad = readHTTPLoad() }
         let clientPortProblem = replica.holders.load.problem(at: "client port", now: now.monotonic)
-        if let problem = clientPortProblem ?? replica.httpLoad.problem(at: "HTTP port", now: now.monotonic) {
+        let httpPortProblem = replica.httpLoad.problem(at: "HTTP port", now: now.monotonic)
+        // A problem that names an identity says more than one that does not.
+        let prefersHTTP = replica.httpLoad.blamesOneIdentity(now: now.monotonic)
+        if let problem = prefersHTTP ? httpPortProblem : clientPortProblem ?? httpPortProblem {
             problems.append(problem)
         }
         if let cause = files.directory.shortage(for: replica.configuration) {

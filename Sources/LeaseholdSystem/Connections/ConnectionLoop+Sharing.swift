@@ -116,10 +116,12 @@ extension ConnectionLoop {
     }
 
     /// Reads from the connections whose turn it is.
-    /// - Parameter areHoldersWaiting: Whether the poller has left holders for the next turn. Long input of newcomers
-    ///   must not delay that turn, or the holders would be blamed for the backlog.
+    /// - Parameter areHoldersWaiting: Whether the poller has left holders for the next turn. Long input must not delay
+    ///   that turn, or the holders with the most connections would be blamed for the backlog. So the limit for holders is
+    ///   then twice the cost of one short read for each of them.
     mutating func readInTurns(areHoldersWaiting: Bool, _ events: inout [LoopEvent]) {
-        read(.holder, atMost: Self.turnReadBytes, &events)
+        let shortReadsOfHolders = HolderPriority.holdersPerTurn * Self.minReadCost
+        read(.holder, atMost: areHoldersWaiting ? 2 * shortReadsOfHolders : Self.turnReadBytes, &events)
         read(.newcomer, atMost: areHoldersWaiting ? Self.minReadShare : Self.turnReadBytes, &events)
     }
 

@@ -290,7 +290,8 @@ extension ConnectionLoop {
         }
         updateCharge(slot)
         let hasReceived = table[slot].input.count > before
-        if hasReceived { events.append(.received(table.id(at: slot))) }
+        // The fragment of a record uses a holder's priority too, so it must count for its sender.
+        if hasReceived || table[slot].isHolder { events.append(.received(table.id(at: slot))) }
         switch outcome {
         case .needsInput: break
         case .needsSpace: table[slot].decryption = .paused

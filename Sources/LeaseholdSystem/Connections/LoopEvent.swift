@@ -7,7 +7,7 @@ package enum LoopEvent: Sendable {
     case connected(ConnectionID)
     /// An outgoing connection could not be established. Its ID is stale.
     case dialFailed(ConnectionID, DialFailure)
-    /// A connection has received data.
+    /// A connection has received data. For a holder, that may be an incomplete TLS record, which adds nothing to its input.
     case received(ConnectionID)
     /// Reading from a connection was paused (true) because too much output is queued, or has resumed (false).
     case readingPaused(ConnectionID, Bool)

@@ -1,6 +1,8 @@
 """Clients send a renewal on many connections, so that a node reads them first, and then flood these connections."""
 
+import contextlib
 import json
+import os
 import pathlib
 import selectors
 import socket
@@ -21,6 +23,8 @@ pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(180)]
 
 #: A round of so many connections takes twice as long as a renewal may wait.
 CONNECTIONS = 500
+#: Announces a TLS record of 16 KiB.
+RECORD_HEADER = bytes([23, 3, 3, 64, 0])
 RULES = "client/app hold app/\nclient/tenant hold tenant/\nclient/reader* read app/\n"
 
 
@@ -43,6 +47,8 @@ class Lab:
         self.node = self.cluster.start(before=["env", f"LD_PRELOAD={library}", f"DELAY_READS={self._switch}"])
         set_rules(stage, self.cluster.admin, RULES)
         self._selector = selectors.DefaultSelector()
+        #: The connections that send a TLS record byte by byte.
+        self._unfinished = []
         self._is_over = threading.Event()
         self._thread = threading.Thread(target=self._repeat)
 
@@ -56,7 +62,7 @@ class Lab:
         return tls_context(folder, None) if self._is_http else tls_context(folder)
 
     def add(self, name, count, repeats, credential=None):
-        """Opens connections of client/NAME, and renews once on each. They will repeat "renewals" or "pings"."""
+        """Opens connections of client/NAME, and renews once on each. They will repeat "renewals", "pings" or "fragments"."""
         folder = self.cluster.client_identity(name)
         claim = "c1"
         lease = f"{name}/{time.monotonic_ns()}"
@@ -72,11 +78,17 @@ class Lab:
         for _ in range(count):
             connection = self._connect(context)
             connection.sendall(renewal)
+            if repeats == "fragments":
+                connection.recv(1 << 16)
+                os.write(connection.fileno(), RECORD_HEADER)
+                self._unfinished.append(connection)
+                continue
             connection.setblocking(False)
             self._selector.register(connection, selectors.EVENT_READ, renewal if repeats == "renewals" else ping)
 
     def _repeat(self):
         while not self._is_over.is_set():
+            self._send_fragments()
             for key, _ in self._selector.select(0.1):
                 try:
                     if not key.fileobj.recv(1 << 16):
@@ -87,6 +99,13 @@ class Lab:
                 except OSError:
                     self._selector.unregister(key.fileobj)
                     key.fileobj.close()
+
+    def _send_fragments(self):
+        for connection in self._unfinished:
+            with contextlib.suppress(OSError):
+                os.write(connection.fileno(), b"x")
+        if self._unfinished:
+            time.sleep(0.05)
 
     def flood(self):
         self._switch.touch()
@@ -123,6 +142,8 @@ class Lab:
             self._thread.join()
         for key in self._selector.get_map().values():
             key.fileobj.close()
+        for connection in self._unfinished:
+            connection.close()
         self._selector.close()
 
 
@@ -143,9 +164,10 @@ def test_identities_without_the_right_to_hold_have_no_claim_refused(lab):
         assert not lab.is_refused("app")
 
 
-def test_tenant_that_floods_is_named_and_shuts_out_only_itself_until_it_is_blocked(lab):
+@pytest.mark.parametrize("flood", ["pings", "fragments"])
+def test_tenant_that_floods_is_named_and_shuts_out_only_itself_until_it_is_blocked(lab, flood):
     lab.add("app", 50, "renewals")
-    lab.add("tenant", CONNECTIONS, "pings")
+    lab.add("tenant", CONNECTIONS, flood)
     lab.flood()
     lab.await_overload()
     assert lab.is_refused("tenant")

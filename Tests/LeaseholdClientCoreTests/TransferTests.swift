@@ -39,10 +39,8 @@ final class TransferTests: XCTestCase {
 
     func testRefusedTransferRestoresTheLeaseAfterARenewal() throws {
         var (harness, lease, request, sent) = try transferring()
-        let resultCount = harness.results.count
         harness.answer(sent, .refused(.notWaiting))
         XCTAssertFalse(harness.core.isHeld(lease, at: harness.now))
-        XCTAssertEqual(harness.results.count, resultCount)
         let renewal = try XCTUnwrap(harness.takeRequests().last)
         harness.extend(renewal, tokens: [10], for: .seconds(15))
         XCTAssertTrue(harness.core.isHeld(lease, at: harness.now))
@@ -63,13 +61,25 @@ final class TransferTests: XCTestCase {
         assertAny(harness.takeRequests()) { if case .release = $0.command { true } else { false } }
     }
 
-    func testRefusedTransferCompletesWhenTheLeaseExpires() throws {
+    func testRefusedTransferCompletesWithoutWaitingForARenewal() throws {
         var (harness, lease, request, sent) = try transferring()
         harness.answer(sent, .refused(.notWaiting))
-        harness.run(.seconds(16))
-        XCTAssertEqual(harness.losses(of: lease), [.expiredLocally])
         XCTAssertEqual(harness.results.last?.request, request)
         XCTAssertEqual(harness.results.last?.result, .done(.outcome(.refused(.notWaiting))))
+        harness.run(.seconds(16))
+        XCTAssertEqual(harness.losses(of: lease), [.expiredLocally])
+    }
+
+    func testTransferThatFindsNoNodeEndsAtItsTimeout() throws {
+        var harness = ClientHarness(endpoints: ["n1:7401"]) { $0.connectsEagerly = true }
+        let connection = harness.lead()
+        let lease = try XCTUnwrap(try harness.holding())
+        harness.core.closed(connection, now: harness.now)
+        let request = try harness.core.transfer(lease, to: ClaimID(20), timeout: .seconds(1), now: harness.now)
+        harness.turn()
+        harness.run(.seconds(1))
+        XCTAssertEqual(harness.results.last?.request, request)
+        XCTAssertEqual(harness.results.last?.result.unreachableCode, .unreachable)
     }
 
     func testAdministrationAndQuotasAreSentAsCommands() throws {

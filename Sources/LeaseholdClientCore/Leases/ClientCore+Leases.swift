@@ -29,10 +29,8 @@ extension ClientCore {
         if let index = leases.index(of: lease) { leases.renewNow(index, now: context.now) }
     }
 
-    /// Reports the loss of a lease, and completes the request that waited for news of it.
-    mutating func lose(_ index: Int, _ reason: LossReason) {
-        if let request = leases.lose(index, reason, &context) { completeDeferred(request) }
-    }
+    /// Reports the loss of a lease.
+    mutating func lose(_ index: Int, _ reason: LossReason) { leases.lose(index, reason, &context) }
 
     /// Loses a lease if the cluster has refused a save or an update because its claim has ended. Otherwise the work would
     /// go on until the next renewal.

@@ -113,11 +113,7 @@ extension ClientCore {
 
     private mutating func apply(_ status: ClaimStatus, to index: Int, sentAt: MonotonicTime) {
         let end = cluster.validityEnd(of: status, sentAt: sentAt, now: context.now)
-        switch leases.apply(status, to: index, validUntil: end, sentAt: sentAt, &context) {
-        case .confirmed(let request): if let request { completeDeferred(request) }
-        case .ignored: break
-        case .lost(let reason): lose(index, reason)
-        }
+        if let loss = leases.apply(status, to: index, validUntil: end, sentAt: sentAt, &context) { lose(index, loss) }
     }
 
     /// The cluster does not allow the renewal: its leases are lost, and its queued acquires fail.

@@ -6,7 +6,7 @@ extension ClientCore {
     /// Transfers a managed lease to a queued claim. Returns nil if the lease is lost or already being transferred.
     ///
     /// From now on the lease is not held here. If the transfer succeeds, or its outcome is unknown, the lease is lost.
-    /// If it fails, the lease is held again after a renewal has confirmed it, and only then does the request complete.
+    /// If it fails, the request completes at once, and the lease is held again after a renewal has confirmed it.
     package mutating func transfer(
         _ lease: LeaseHandle, to successor: ClaimID, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
@@ -35,11 +35,11 @@ extension ClientCore {
         return requests.handle(index)
     }
 
-    /// Applies the result of a transfer to its lease. Returns false if the request has to wait for a renewal.
-    mutating func resolveTransfer(_ index: Int, _ result: RequestResult) -> Bool {
+    /// Applies the result of a transfer to its lease.
+    mutating func resolveTransfer(_ index: Int, _ result: RequestResult) {
         guard let lease = requests[index].lease.flatMap(leases.index),
             case .transferring(let successor) = leases[lease].phase
-        else { return true }
+        else { return }
         requests[index].lease = nil
         let details = leases[lease].details
         switch result {
@@ -55,18 +55,6 @@ extension ClientCore {
             leases[lease].phase = .unconfirmed
             leases[lease].isRenewing = false
             leases.renewNow(lease, now: context.now)
-            if result == .notDone(.abandoned) { return true }
-            leases[lease].waitingRequest = requests.handle(index)
-            requests[index].deferredResult = result
-            requests.awaitRenewal(index, until: .never)
-            return false
         }
-        return true
-    }
-
-    /// Completes a failed transfer after a renewal has confirmed its lease, or after the lease was lost.
-    mutating func completeDeferred(_ request: RequestHandle) {
-        guard let index = requests.index(of: request), let result = requests[index].deferredResult else { return }
-        complete(index, with: result)
     }
 }

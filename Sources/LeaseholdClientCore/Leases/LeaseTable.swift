@@ -110,13 +110,10 @@ struct LeaseTable: Sendable {
 
     /// Reports the loss of a lease. Nothing is reported of it afterwards (trap 59), and no renewal includes it (trap
     /// 65).
-    /// - Returns: The request that waited for a report about the lease.
-    mutating func lose(_ index: Int, _ reason: LossReason, _ context: inout ClientContext) -> RequestHandle? {
-        let waiting = leases[index].waitingRequest
+    mutating func lose(_ index: Int, _ reason: LossReason, _ context: inout ClientContext) {
         context.effects.append(.leaseChanged(handle(index), .lost(reason)))
         remove(index)
         reservedCount -= 1
-        return waiting
     }
 
     // MARK: Timers
@@ -222,26 +219,19 @@ struct LeaseTable: Sendable {
         updateDeadline(index, now: context.now)
     }
 
-    /// What a renewal reported about a held lease.
-    enum RenewalResult {
-        /// The lease is held. The request that waited for the confirmation can complete.
-        case confirmed(RequestHandle?)
-        case ignored
-        case lost(LossReason)
-    }
-
     /// Applies the status of a held lease.
     /// - Parameter validUntil: Until when the status proves that the lease is held.
+    /// - Returns: Why the lease is lost, if it is.
     mutating func apply(
         _ status: ClaimStatus, to index: Int, validUntil: MonotonicTime, sentAt: MonotonicTime,
         _ context: inout ClientContext
-    ) -> RenewalResult {
+    ) -> LossReason? {
         switch status {
         case .holding(let token, _):
-            guard token == leases[index].details.token else { return .lost(.claimUnknown) }
+            guard token == leases[index].details.token else { return .claimUnknown }
             switch leases[index].phase {
             // The status is older than the change.
-            case .ending, .transferring: return .ignored
+            case .ending, .transferring: return nil
             case .free, .waiting, .held, .atRisk, .unconfirmed: break
             }
             extend(index, until: validUntil)
@@ -250,24 +240,24 @@ struct LeaseTable: Sendable {
             scheduleRenewal(index, sentAt: sentAt, &context.random)
             context.effects.append(.leaseChanged(handle(index), .held(until: leases[index].expiresAt)))
         case .ending(let end, _, let note):
-            if case .transferring = leases[index].phase { return .ignored }
+            if case .transferring = leases[index].phase { return nil }
             extend(index, until: validUntil)
             let reason = LossReason(end, note)
             leases[index].phase = .ending(reason)
             context.effects.append(.leaseChanged(handle(index), .ending(reason, until: leases[index].expiresAt)))
         case .ended(let reason, let note):
             context.marks.hit(.endedByCluster)
-            return .lost(LossReason(reason, note))
+            return LossReason(reason, note)
         case .waiting:
             // A late answer from before the grant. A held lease never returns to the queue.
             context.marks.hit(.staleQueuePositionIgnored)
             if !leases[index].isRenewing { leases[index].nextRenewalAt = context.now }
             updateDeadline(index, now: context.now)
-            return .ignored
-        case .unknown: return .lost(.claimUnknown)
+            return nil
+        case .unknown: return .claimUnknown
         }
         updateDeadline(index, now: context.now)
-        return .confirmed(leases[index].waitingRequest.take())
+        return nil
     }
 
     /// An older status never shortens the validity.

@@ -374,13 +374,13 @@ extension ClientCore {
     /// Completes a request without an answer. The result depends on whether an attempt may still take effect (trap 25).
     mutating func completeUnanswered(_ index: Int, _ reason: NotDone) {
         let result = requests[index].areAttemptsResolved ? RequestResult.notDone(reason) : .unknown
-        complete(index, with: requests[index].deferredResult ?? result)
+        complete(index, with: result)
     }
 
     /// Completes a request. If the outcome of an acquire is unknown, the client sends a cancel (trap 66).
     mutating func complete(_ index: Int, with result: RequestResult) {
         guard requests[index].kind != .undo else { return requests.complete(index) }
-        if requests[index].kind == .transferLease, !resolveTransfer(index, result) { return }
+        if requests[index].kind == .transferLease { resolveTransfer(index, result) }
         if case .done(.outcome(.refused(let error))) = result { loseLease(ofRefused: index, error) }
         leaveQueue(index)
         requests.clearMayWait(index)

@@ -25,8 +25,7 @@ struct PendingRequest: Sendable {
         case inFlight
         /// A renewal that a later one has replaced. Until the phase ends, a late answer is still useful.
         case awaitingLateAnswer
-        /// The request was answered, and completes when a renewal reports the state of its claim. This is an acquire in
-        /// the queue, or a transfer that failed.
+        /// An acquire in the queue of its lease. It completes when a renewal reports the state of its claim.
         case awaitingRenewal
         /// A node has answered that the followed claims wait. The request is sent again if the phase ends without a notice.
         case awaitingNotice
@@ -90,8 +89,6 @@ struct PendingRequest: Sendable {
     var isCancelled = false
     /// The lease to transfer, or the queued claim.
     var lease: LeaseHandle?
-    /// The result of a failed transfer, which is reported when a renewal has confirmed the lease.
-    var deferredResult: RequestResult?
     /// The acquire completes as soon as it has a claim, even one that waits. Its caller renews that claim.
     var completesInQueue = false
     /// The acquire may wait in the queue of the lease.

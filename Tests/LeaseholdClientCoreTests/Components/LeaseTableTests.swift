@@ -32,10 +32,7 @@ final class LeaseTableTests: XCTestCase {
         let index = add(1)
         let (end, now) = (table[index].expiresAt, context.now)
         let result = table.apply(holding(1), to: index, validUntil: end - .seconds(5), sentAt: now, &context)
-        guard case .confirmed(nil) = result else {
-            XCTFail("\(result)")
-            return
-        }
+        XCTAssertNil(result)
         XCTAssertEqual(table[index].expiresAt, end)
         XCTAssertNil(table.brokenInvariant)
     }
@@ -44,16 +41,13 @@ final class LeaseTableTests: XCTestCase {
         let index = add(1)
         let now = context.now
         let result = table.apply(holding(2), to: index, validUntil: now + .seconds(60), sentAt: now, &context)
-        guard case .lost(.claimUnknown) = result else {
-            XCTFail("\(result)")
-            return
-        }
+        XCTAssertEqual(result, .claimUnknown)
     }
 
     func testSlotOfALostLeaseGetsANewHandle() {
         let first = add(1)
         let handle = table.handle(first)
-        _ = table.lose(first, .released, &context)
+        table.lose(first, .released, &context)
         let second = add(2)
         XCTAssertEqual(second, first)
         XCTAssertNil(table.index(of: handle))
@@ -77,11 +71,11 @@ final class LeaseTableTests: XCTestCase {
         let (first, second) = (add(1), add(2))
         var request = PendingRequest()
         request.renewedLeases = [table.handle(first), table.handle(second)]
-        _ = table.lose(first, .released, &context)
+        table.lose(first, .released, &context)
         let hasLeases = table.encodeRenewal(&request, identity: "", now: context.now)
         XCTAssertTrue(hasLeases)
         XCTAssertEqual(request.renewedLeases, [table.handle(second)])
-        _ = table.lose(second, .released, &context)
+        table.lose(second, .released, &context)
         let hasMore = table.encodeRenewal(&request, identity: "", now: context.now)
         XCTAssertFalse(hasMore)
         XCTAssertNil(table.shortestTTL)

@@ -240,6 +240,8 @@ final class ClusterChangeTests: XCTestCase {
         let release = try world.harness.core.release(claim, timeout: long, now: now)
         let update = try world.harness.core.submit(.update(Update(claim: claim, value: [])), timeout: long, now: now)
         let settings = try world.harness.core.submit(.settings([]), timeout: long, now: now)
+        let write = try world.harness.core.writeRecord(
+            RecordWrite(name: "jobs/d", content: []), timeout: long, now: now)
         let get = try world.harness.core.get(name: "jobs/c", timeout: long, now: now)
         world.run(.seconds(14))
         XCTAssertEqual(world.harness.core.clusterID, Self.other)
@@ -251,6 +253,7 @@ final class ClusterChangeTests: XCTestCase {
             XCTAssertEqual(result(request), .notDone(.declined(.ended(.restored))))
         }
         XCTAssertEqual(result(settings)?.unreachableCode, .wrongCluster)
+        XCTAssertEqual(result(write)?.unreachableCode, .wrongCluster)
         // The others continue, and no cancel of an old acquire is sent to the new cluster.
         let sent = world.harness.takeRequests()
         XCTAssertNil(result(acquire))

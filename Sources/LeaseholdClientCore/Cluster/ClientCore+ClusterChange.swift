@@ -111,6 +111,8 @@ extension ClientCore {
         case _ where requests[index].traits?.isAdministrative == true, .transferLeadership, .changeMembers, .snapshot:
             complete(index, with: .notDone(.unreachable(replaced)))
         case .command where requests[index].command?.kind == .cancel: restart(index)
+        case .command where requests[index].command?.isRecordWriteWithoutClaim == true:
+            complete(index, with: .notDone(.unreachable(replaced)))
         case .renew, .transferLease, .command:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))
@@ -127,5 +129,16 @@ extension ClientCore {
         requests[index].forgetAttempts()
         requests[index].usesRetryBudget = false
         if requests[index].phase != .ready { requests.makeReady(index) }
+    }
+}
+
+extension Command.Operation {
+    /// Whether the command writes a record, and names no existing claim.
+    fileprivate var isRecordWriteWithoutClaim: Bool {
+        guard case .writeRecord(let write) = self else { return false }
+        return switch write.claim {
+        case .none, .acquire, .vacate: true
+        case .keep, .renew, .release, .complete, .lock: false
+        }
     }
 }

@@ -188,7 +188,9 @@ final class ClusterChangeTests: XCTestCase {
         let request = try XCTUnwrap(world.harness.takeRequests().last)
         world.harness.answer(
             request, .acquired(claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(30))))
-        guard case .done(.acquired(let acquired))? = world.harness.results.last?.result else { return }
+        guard case .done(.acquired(let acquired))? = world.harness.results.last?.result else {
+            return XCTFail("not granted")
+        }
         let lease = try XCTUnwrap(acquired.lease)
         world.nodes = [.names(Self.other), .names(Self.other), .names(Self.other)]
         world.closeConnections()

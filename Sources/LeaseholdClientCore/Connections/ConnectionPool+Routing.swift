@@ -155,7 +155,7 @@ extension ConnectionPool {
                 if endpoint.openConnection != nil, endpoint.ping == nil {
                     deadline = Swift.min(deadline, Swift.max(endpoint.nextPingAt, soonest))
                 }
-            } else if hasReadyRequests, let admitsAt = endpoint.breaker.admitsAt {
+            } else if hasReadyRequests, let admitsAt = endpoint.breaker.admitsAt, admitsAt > now {
                 deadline = Swift.min(deadline, Swift.max(admitsAt, soonest))
             }
         }

@@ -44,6 +44,16 @@ final class ConnectionPoolTests: XCTestCase {
         XCTAssertNil(pool.brokenInvariant)
     }
 
+    func testExpiredBreakerOfAnotherEndpointCausesNoTurn() {
+        var pool = pool()
+        for index in 0..<2 { connect(index, in: &pool) }
+        pool.demand.demandNow(context.now)
+        _ = pool.handleReport(hint(1, 5), from: 0, isPinned: { _ in false }, &context)
+        for _ in 0..<CircuitBreaker.threshold { pool.recordFailure(of: 1, at: context.now, &context) }
+        XCTAssertLessThan(pool.nextDeadline(hasReadyRequests: true, now: context.now), context.now + .seconds(1))
+        XCTAssertEqual(pool.nextDeadline(hasReadyRequests: true, now: context.now + .seconds(10)), .never)
+    }
+
     func testAdjacentBytesBecomeOneSend() {
         var pool = pool()
         connect(0, in: &pool)

@@ -214,7 +214,10 @@ struct RequestTable: Sendable {
         return queue
     }
 
-    mutating func putBackReadyQueue(_ queue: consuming [RequestHandle]) { readyQueue = queue }
+    mutating func putBackReadyQueue(_ queue: consuming [RequestHandle]) {
+        assert(readyQueue.isEmpty, "sending makes no request ready")
+        readyQueue = queue
+    }
 
     /// Takes a retry from the budget. If none is left, the request is postponed and the result is false.
     mutating func takeRetry(_ index: Int, _ context: inout ClientContext) -> Bool {

@@ -31,6 +31,7 @@ class CoreProcess: SimulatedProcess {
         configuration = ClientConfiguration(
             endpoints: endpoints ?? loneEndpoint.map { [$0.address] } ?? world.nodes.map(\.listing.clientAddress))
         configuration.keepsSpareConnection = world.plan.usesTLS
+        configuration.failsWhenRefused = true
         configuration.surveysEndpoints = true
         configuration.hasUnambiguousNames = true
         configuration.stopMargin = stopMargin
@@ -81,11 +82,13 @@ class CoreProcess: SimulatedProcess {
         do { try submitRequests(now, world) } catch {
             world.violate(0, by: label, "cannot submit a request: \(error)", "")
         }
+        if core.needsNonce { core.setNonce(world.nonce) }
         core.endTurn(now: now)
         for effect in core.context.effects {
             perform(effect, world)
             handleEffect(effect, now, world)
         }
+        world.observeTurn(of: core, by: label)
         core.clearEffects()
     }
 

@@ -63,6 +63,7 @@ extension SimulatedClient {
         processEffects(world, now)
         performWork(world, now)
         sendPendingReleases(world, now)
+        if core?.needsNonce == true { core?.setNonce(world.nonce) }
         core?.endTurn(now: now)
         if turn.stallPoint == .beforeSending { return stallTurn(world) }
         finishTurn(world)
@@ -77,6 +78,7 @@ extension SimulatedClient {
             world.scheduleTurn(self)
         }
         saveWatchPositions(world)
+        core?.mutate { [label] core in world.observeTurn(of: core, by: label) }
         core?.clearEffects()
         turn.nextEffect = 0
         finishStop(world)

@@ -215,7 +215,12 @@ package final class SimulatedClient: SimulatedProcess {
         configuration.prefersLeader = seeds.chance(1, in: 3)
         // Like a gateway with many streams.
         if seeds.chance(1, in: 3) { configuration.watchedBytesPerTurn = 1 }
-        (configuration.surveysEndpoints, configuration.hasUnambiguousNames) = (true, true)
+        // Like the SDK and the commands.
+        configuration.failsWhenRefused = seeds.chance(2, in: 3)
+        configuration.hasDefaultEndpoints = seeds.chance(1, in: 4)
+        configuration.surveysBeforeAnyRequest = seeds.chance(1, in: 8)
+        configuration.surveysEndpoints = true
+        configuration.hasUnambiguousNames = true
         core = ClientCore(configuration: configuration, instance: instance, seed: seed, now: now)
         core?.surveyAddresses(configuration.endpoints.map { world.addresses(behind: $0, for: self) })
         rotation = AddressRotation(seed: seed)

@@ -110,7 +110,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         clients.beginTurn(now: now)
         if let node { clients.pin(to: node.running?.inPlace { $0.cluster } ?? .uninitialized) }
         let httpInputs = exchange(&inbox, with: []).filter { !handleInputOfClient($0, now) }
-        clients.run(now: now, hasPolled: true)
+        clients.run(now: now, hasPolled: true) { world.nonce }
         performEffects()
         gateway.handleClientEvents(clients.events, used: clients.usedClients, now)
         for input in httpInputs {
@@ -125,10 +125,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         }
         gateway.endTurn(now)
         self.gateway = gateway
-        for client in clients.usedClients {
-            guard let broken = clients.cores[client].brokenInvariant else { continue }
-            world.violate(0, by: label, broken, "an invariant of its client")
-        }
+        for client in clients.usedClients { world.observeTurn(of: clients.cores[client], by: label) }
     }
 
     /// Reads an input. Returns false if it concerns an HTTP client, so that the gateway has to handle it.

@@ -247,6 +247,8 @@ extension Command {
                 case .upTo, .forever: break
                 }
             }
+            // The client adds the nonce.
+            asked.nonce = acquire.nonce
             return acquire == asked
         case (.release(let asked), .release(let claim)): return claim == asked
         case (.complete(let asked), .complete(let claim)): return claim == asked

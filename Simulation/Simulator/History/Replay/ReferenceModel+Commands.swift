@@ -235,7 +235,8 @@ extension ReferenceModel {
             $0.name == cancel.name && $0.request == cancel.target
                 && $0.identity == header.identity
         }
-        if let claim = target {
+        // A cancel with a nonce finds its acquire only while the cluster remembers that request.
+        if cancel.nonce == 0, let claim = target {
             return cancelClaim(claim.id, cancel.name, header.identity)
         }
         let known = instance(cancel.target.instance, identity)

@@ -146,7 +146,9 @@ let impure: [Target] = [
     .executableTarget(
         name: "leasehold-instructions",
         dependencies: [
-            "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdTesting",
+            "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica",
+            "LeaseholdClientCore",
+            "LeaseholdTesting",
         ], path: "Tools/benchmarks/instructions/nodes", swiftSettings: relaxed),
     .executableTarget(
         name: "leasehold-driver", dependencies: ["Leasehold"], path: "Tests/EndToEnd/conformance/drivers/swift",
@@ -209,8 +211,7 @@ let tests: [Target] = [
         name: "LeaseholdClientCoreTests",
         dependencies: [
             "LeaseholdBase", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
-            "LeaseholdReplica",
-            "LeaseholdClientCore", "TestSupport",
+            "LeaseholdReplica", "LeaseholdClientCore", "CAllocationCounter", "TestSupport",
         ],
         swiftSettings: forTests),
     .testTarget(

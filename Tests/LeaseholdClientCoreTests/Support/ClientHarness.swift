@@ -221,14 +221,16 @@ struct ClientHarness {
             correlation: request.correlation, logTime: LogTime(9_000), kind: kind)
     }
 
-    mutating func answer(
-        _ request: SentRequest, _ outcome: Outcome, statuses: [ClaimStatus] = []
-    ) {
+    func frame(answering request: SentRequest, with outcome: Outcome, statuses: [ClaimStatus]) -> [UInt8] {
         var body: [UInt8] = []
         outcome.encode(statuses: statuses.span, into: &body)
         var bytes: [UInt8] = []
         makeHeader(request, .outcome).encodeFrame(body: body.span.bytes, into: &bytes)
-        receive(request.connection, bytes)
+        return bytes
+    }
+
+    mutating func answer(_ request: SentRequest, _ outcome: Outcome, statuses: [ClaimStatus] = []) {
+        receive(request.connection, frame(answering: request, with: outcome, statuses: statuses))
     }
 
     /// Confirms a renewal, with one token for each claim.

@@ -17,6 +17,8 @@ struct LockstepCluster {
         var input: [UInt8] = []
     }
 
+    static let clientAddresses = (1...3).map { "127.0.0.1:740\($0)" }
+
     private(set) var replicas: [Replica] = []
     private let names: [String]
     /// The node whose replica runs inside ``runCounted(_:)``.
@@ -26,7 +28,7 @@ struct LockstepCluster {
     private var sockets: [Socket] = []
     private var time: UInt64 = 1_800_000_000_000_000_000
 
-    private var now: TimeReading { TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time)) }
+    var now: TimeReading { TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time)) }
 
     /// The leader, once every node has applied its first entry.
     var leader: Int? {
@@ -34,7 +36,9 @@ struct LockstepCluster {
     }
 
     init() throws {
-        let nodes = (1...3).map { DeclaredNode(peerAddress: "127.0.0.1:750\($0)", clientAddress: "127.0.0.1:740\($0)") }
+        let nodes = (1...3).map {
+            DeclaredNode(peerAddress: "127.0.0.1:750\($0)", clientAddress: Self.clientAddresses[$0 - 1])
+        }
         guard let list = NodeList(nodes) else { preconditionFailure("the list is invalid") }
         names = list.names
         for (index, node) in nodes.enumerated() {

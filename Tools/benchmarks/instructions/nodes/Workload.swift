@@ -3,7 +3,9 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 
-/// The load on the nodes for `Tools/benchmarks/instructions/count`: `leasehold-instructions acquire|renew leader|follower ROUNDS`.
+struct WorkloadFailure: Error { let message: String }
+
+/// The load for `Tools/benchmarks/instructions/count`: `leasehold-instructions acquire|renew leader|follower|client ROUNDS`.
 ///
 /// In each round, 64 clients send one request each to the leader. Prints the number of counted requests.
 @main struct Workload {
@@ -13,8 +15,6 @@ import LeaseholdWire
         var claim = ClaimID(0)
     }
 
-    private struct Failure: Error { let message: String }
-
     private var cluster: LockstepCluster
     private let leader: Int
     private var clients: [Client] = []
@@ -23,10 +23,13 @@ import LeaseholdWire
     static func main() throws {
         let arguments = CommandLine.arguments
         guard arguments.count == 4, ["acquire", "renew"].contains(arguments[1]),
-            ["leader", "follower"].contains(arguments[2]), let rounds = UInt(arguments[3])
-        else { throw Failure(message: "usage: leasehold-instructions acquire|renew leader|follower ROUNDS") }
-        var workload = try Workload()
+            ["leader", "follower", "client"].contains(arguments[2]), let rounds = UInt(arguments[3])
+        else {
+            throw WorkloadFailure(message: "usage: leasehold-instructions acquire|renew leader|follower|client ROUNDS")
+        }
         let renews = arguments[1] == "renew"
+        if arguments[2] == "client" { return print(try ClientWorkload.run(renews: renews, rounds: Int(rounds))) }
+        var workload = try Workload()
         // The buffers reach their sizes before the count begins.
         for _ in 0..<4 { try workload.runRound(renews: false) }
         for _ in 0..<4 { try workload.runRound(renews: renews) }
@@ -38,7 +41,7 @@ import LeaseholdWire
     private init() throws {
         cluster = try LockstepCluster()
         for _ in 0..<1_000 where cluster.leader == nil { cluster.advance(by: .milliseconds(10)) }
-        guard let leader = cluster.leader else { throw Failure(message: "the nodes have elected no leader") }
+        guard let leader = cluster.leader else { throw WorkloadFailure(message: "the nodes have elected no leader") }
         self.leader = leader
         for number in 1...64 as ClosedRange<UInt64> {
             let client = Client(instance: ClientInstance(number), socket: cluster.connect(to: leader))
@@ -66,7 +69,7 @@ import LeaseholdWire
             switch try outcome(at: clients[index].socket) {
             case (.acquired(let claim, .holding), _) where !renews: clients[index].claim = claim
             case (_, .holding?) where renews: break
-            case let other: throw Failure(message: "a request has failed: \(other)")
+            case let other: throw WorkloadFailure(message: "a request has failed: \(other)")
             }
         }
     }
@@ -93,6 +96,6 @@ import LeaseholdWire
             }
             input.removeFirst(consumed)
         }
-        throw Failure(message: "a request has no response")
+        throw WorkloadFailure(message: "a request has no response")
     }
 }

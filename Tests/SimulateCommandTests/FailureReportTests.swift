@@ -4,7 +4,7 @@ import XCTest
 import simulate
 
 final class FailureReportTests: XCTestCase {
-    func report(property: Int, nodes: Int, events: Int) -> [String] {
+    func report(property: Property, nodes: Int, events: Int) -> [String] {
         var plan = Plan(seed: 99)
         plan.nodes = nodes
         var report = Report(plan: plan)
@@ -26,7 +26,7 @@ final class FailureReportTests: XCTestCase {
 
     func testReportFitsOnAScreen() {
         forEachCase([3, 5], [0, 5, 10_000]) { nodes, events in
-            let lines = report(property: 11, nodes: nodes, events: events)
+            let lines = report(property: .mutualExclusion, nodes: nodes, events: events)
             XCTAssertLessThanOrEqual(lines.count, 25)
             assertAll(lines) { $0.count <= 110 }
             XCTAssertEqual(lines[0], "seed 99 profile quiet FAILED: safety")

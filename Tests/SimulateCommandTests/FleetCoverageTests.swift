@@ -44,15 +44,15 @@ final class FleetCoverageTests: XCTestCase {
     }
 
     func testPropertyWithoutEvaluationsMakesFleetEmpty() {
-        let cases: [(property: Int, seeds: Int)] = [
-            (1, RunStatistics.minSeeds), (28, RunStatistics.minSeedsForRareEvents),
+        let cases: [(property: Property, seeds: Int)] = [
+            (.oneLeaderPerTerm, RunStatistics.minSeeds), (.wrongClocksStepDown, RunStatistics.minSeedsForRareEvents),
         ]
         forEachCase(cases) { property, seeds in
             var statistics = Self.ample
-            statistics.evaluations[property] = 0
+            statistics.evaluations[property.rawValue] = 0
             let results = tally(of: seeds, profiles: Profile.supported, .allMarks, statistics)
             XCTAssertEqual(results.outcome, .empty)
-            XCTAssertEqual(results.missing, ["evaluations of property \(property)"])
+            XCTAssertEqual(results.missing, ["evaluations of property \(property.rawValue)"])
             XCTAssertEqual(tally(of: seeds - 1, profiles: Profile.supported, .allMarks, statistics).outcome, .passed)
         }
     }

@@ -65,7 +65,7 @@ final class SupervisorTests: XCTestCase {
         XCTAssertEqual(seen.outcome, .crash)
         XCTAssertEqual(seen.report.statistics.events, 500)
         assertAll(seen.recorder.events) { $0.event < 500 }
-        XCTAssertEqual(seen.report.violations.map(\.property), [0])
+        XCTAssertEqual(seen.report.violations.map(\.property), [.moduleInvariants])
         XCTAssertEqual(seen.report.violations.first?.fact.contains("SIGILL"), true)
         XCTAssertEqual(seen.report.violations.first?.fact.contains("index out of range"), true)
     }

@@ -84,7 +84,8 @@ final class TimelineTests: XCTestCase {
     func testPageIsSelfContainedAndEscaped() {
         let text = "</script><script>alert(1)</script>"
         let violation = Violation(
-            11, detectedAt: 5_000_000, event: 3, by: "client 2", fact: text, conflictingFact: "client 1 waits ")
+            .mutualExclusion, detectedAt: 5_000_000, event: 3, by: "client 2", fact: text,
+            conflictingFact: "client 1 waits ")
         let page = Page.text(picture([event(1, .client, 3, text)], violation: violation))
         XCTAssertEqual(page.components(separatedBy: "</script>").count, 2)
         assertContains(page, "\"violationLanes\":[3,4]")

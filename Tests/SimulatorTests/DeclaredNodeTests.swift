@@ -74,7 +74,7 @@ final class DeclaredNodeTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
         _ = initialize(world)
         world.run(for: .seconds(1))
-        XCTAssertEqual(world.violations.first?.property, 43)
+        XCTAssertEqual(world.violations.first?.property, .declaredNodesInitializeOneCluster)
     }
 
     func testSeenClusterSurvivesAPowerLoss() throws {

@@ -33,7 +33,7 @@ final class FailoverTests: XCTestCase {
         try skipUnlessOptimized()
         var plan = Self.plan(percent: 50, clientWeight: 20)
         plan.killLeaders([.crash, .crash], every: 6_000, downtime: 14_000)
-        XCTAssertEqual(Run(plan).run().violations.first?.property, 46)
+        XCTAssertEqual(Run(plan).run().violations.first?.property, .noLeaseIsLostAtFailover)
     }
 
     func testPacketsLeaveAfterTheWorkBeforeThem() throws {
@@ -84,8 +84,8 @@ final class FailoverTests: XCTestCase {
 
     func testFleetMustHoldAgainAMinuteAfterALongPause() {
         let pause = Fault(number: 1, kind: .pause, at: 0, lasts: 20_000, target: .leader)
-        let cases: [(holders: Int, time: Int, properties: [Int])] = [
-            (9, 79_999, []), (9, 80_000, [55]), (10, 80_000, []),
+        let cases: [(holders: Int, time: Int, properties: [Property])] = [
+            (9, 79_999, []), (9, 80_000, [.overloadEndsWithItsCause]), (10, 80_000, []),
         ]
         forEachCase(cases) { holders, time, properties in
             var findings = Findings()
@@ -95,8 +95,9 @@ final class FailoverTests: XCTestCase {
     }
 
     func testFiguresAreChecked() {
-        let cases: [(losses: Int, elections: Int, dials: Int, properties: [Int])] = [
-            (0, 1, 30, [Int]()), (1, 1, 30, [46]), (0, 2, 30, [47]), (0, 1, 31, [48]),
+        let cases: [(losses: Int, elections: Int, dials: Int, properties: [Property])] = [
+            (0, 1, 30, [Property]()), (1, 1, 30, [.noLeaseIsLostAtFailover]), (0, 2, 30, [.oneElectionPerFailover]),
+            (0, 1, 31, [.failoverCausesFewDials]),
         ]
         forEachCase(cases) { losses, elections, dials, properties in
             var figures = FailoverFigures(

@@ -43,7 +43,7 @@ final class LastingFaultTests: XCTestCase {
         forEachCase(cases) { state in
             let report = Run(Plan(state, seed: 1)).run()
             XCTAssertEqual(report.violations, [])
-            XCTAssertEqual(report.statistics.evaluations[53], 1)
+            XCTAssertEqual(report.statistics.evaluations[Property.healthyMajorityServes.rawValue], 1)
         }
     }
 
@@ -52,7 +52,7 @@ final class LastingFaultTests: XCTestCase {
         forEachCase(Enumeration.failuresOfOneNode.filter { $0.nodes == 3 }) { state in
             let report = Run(Plan(state, seed: 1)).run()
             XCTAssertEqual(report.violations, [])
-            XCTAssertEqual(report.statistics.evaluations[53], 1)
+            XCTAssertEqual(report.statistics.evaluations[Property.healthyMajorityServes.rawValue], 1)
         }
     }
 
@@ -69,7 +69,7 @@ final class LastingFaultTests: XCTestCase {
         var plan = Plan(Enumeration.Case(nodes: 3, faults: [.node(0, .hungDisk), .cut(0, 1)]), seed: 1)
         plan.process.electionTimeout = 2_600
         let report = Run(plan).run()
-        XCTAssertEqual(report.violations.first?.property, 53)
+        XCTAssertEqual(report.violations.first?.property, .healthyMajorityServes)
         XCTAssertEqual(report.verdict, .liveness)
     }
 }

@@ -26,16 +26,17 @@ final class PlantedBugListTests: XCTestCase {
 
     func testEveryBugHasATrial() throws {
         let trials = try Self.matches(
-            #"case \.(\w+):\s+Trial\(\s*\[([\d, ]+)\],\s*((?:"\w+",\s*)+)seeds: (\d+),\s*"([^"]+)"\)"#,
+            #"case \.(\w+):\s+Trial\(\s*\[([\w.,\s]+)\],\s*((?:"\w+",\s*)+)seeds: (\d+),\s*"([^"]+)"\s*\)"#,
             in: Self.text("Simulation/simulate/Mutants/PlantedBug+Trial.swift"))
         let bugs = try Self.bugs()
         XCTAssertGreaterThanOrEqual(bugs.count, 60)
         XCTAssertEqual(trials.map { $0[0] }, bugs.map { $0[0] })
         XCTAssertEqual(Set(bugs.map { $0[1] }).count, bugs.count)
+        let propertyNames = Property.allCases.map { String(describing: $0) }
         for trial in trials {
-            let properties = trial[1].split(separator: ",").compactMap { Int($0.trimmingCharacters(in: .whitespaces)) }
+            let properties = trial[1].split { !$0.isLetter }.map(String.init)
             XCTAssertFalse(properties.isEmpty, "\(trial)")
-            assertAll(properties, "\(trial)") { Property.all.map(\.number).contains($0) }
+            assertAll(properties, "\(trial)") { propertyNames.contains($0) }
             let profiles = trial[2].split { !$0.isLetter }.map(String.init)
             XCTAssertFalse(profiles.isEmpty, "\(trial)")
             assertAll(profiles, "\(trial)") { Profile(rawValue: $0) != nil }

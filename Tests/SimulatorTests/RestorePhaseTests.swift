@@ -15,7 +15,7 @@ final class RestorePhaseTests: XCTestCase {
         let report = Run(plan).run()
         XCTAssertEqual(report.violations, [])
         XCTAssertEqual(report.livenessFailures, [])
-        XCTAssertEqual(report.statistics.evaluations[52], 2)
+        XCTAssertEqual(report.statistics.evaluations[Property.diskCopiesDoNotVote.rawValue], 2)
     }
 
     func testNodesAndClientsFollowARestoredCluster() throws {

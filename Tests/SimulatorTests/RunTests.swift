@@ -47,12 +47,12 @@ final class RunTests: XCTestCase {
         var run = Run(plan)
         run.abort = Run.Abort(event: 900, reason: "was killed")
         // The abort is reported even if internal invariants are disabled.
-        run.disabledProperties = [0]
+        run.disabledProperties = [.moduleInvariants]
         var begun: [UInt64] = []
         part.beforeEvent = { begun.append($0) }
         let report = run.run(recorder: part)
         let violation = try XCTUnwrap(report.violations.first)
-        XCTAssertEqual(violation.property, 0)
+        XCTAssertEqual(violation.property, .moduleInvariants)
         XCTAssertEqual(violation.event, 900)
         XCTAssertEqual(violation.fact, "was killed")
         XCTAssertEqual(report.livenessFailures, [])

@@ -29,13 +29,13 @@ final class RunnerTests: XCTestCase {
             world.pause(pausesRunner ? holder : holder.guardian, for: .seconds(60))
             XCTAssertTrue(runSuccessor())
             XCTAssertEqual(world.violations, [])
-            XCTAssertEqual(world.findings.evaluations[49], 1)
+            XCTAssertEqual(world.findings.evaluations[Property.commandIsDeadBeforeNextGrant.rawValue], 1)
         }
     }
 
     func testCommandThatNobodyEndsIsAViolation() {
         for process in [holder, holder.guardian] as [SimulatedProcess] { world.pause(process, for: .seconds(60)) }
         XCTAssertFalse(runSuccessor())
-        XCTAssertEqual(world.violations.map(\.property), [49])
+        XCTAssertEqual(world.violations.map(\.property), [.commandIsDeadBeforeNextGrant])
     }
 }

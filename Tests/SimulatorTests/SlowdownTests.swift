@@ -18,7 +18,7 @@ final class SlowdownTests: XCTestCase {
 
     func testCheckFailsOnlyIfTheClusterStops() throws {
         try skipUnlessOptimized()
-        let cases: [(sync: Int, failed: [Int])] = [(600, [Int]()), (20_000, [51])]
+        let cases: [(sync: Int, failed: [Property])] = [(600, [Property]()), (20_000, [.slowClusterKeepsWorking])]
         forEachCase(cases) { sync, failed in
             let world = world()
             SlowdownPhase(plan: SlowdownPlan(syncTime: sync, killsLeader: true), world: world).run()

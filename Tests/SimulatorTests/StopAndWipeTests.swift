@@ -33,7 +33,7 @@ final class StopAndWipeTests: XCTestCase {
         world.run(for: .seconds(4))
         XCTAssertEqual(world.violations, [])
         world.run(for: .seconds(20))
-        XCTAssertEqual(world.violations.map(\.property), [22])
+        XCTAssertEqual(world.violations.map(\.property), [.livenessAfterHealing])
     }
 
     func testClusterSurvivesRollingRestart() {

@@ -149,13 +149,14 @@ final class ClusterChecks {
 
     func checkTurn(of replica: Replica, on node: SimulatedNode, _ world: World) {
         let log = replica.raft.log
-        world.findings.countEvaluation(of: 0)
-        for broken in replica.violations() { world.violate(0, by: node.label, broken, "") }
+        world.findings.countEvaluation(of: .moduleInvariants)
+        for broken in replica.violations() { world.violate(.moduleInvariants, by: node.label, broken, "") }
         automation.checkTurn(of: replica, on: node, before: memberships.newestMemberships[node.processIndex], world)
         let facts = NodeObservation(of: node, replica)
         if facts.term >= SimulatedNode.forgedTerm {
             world.violate(
-                30, by: node.label, "is in term \(facts.term)", "only a node that was removed has sent such a term")
+                .removedNodesChangeNothing, by: node.label, "is in term \(facts.term)",
+                "only a node that was removed has sent such a term")
         }
 
         let before = nodeHistories.lastObservation(of: node.processIndex)
@@ -223,7 +224,7 @@ final class ClusterChecks {
             }
             if holding.holds { return }
         }
-        world.findings.countEvaluation(of: 7)
+        world.findings.countEvaluation(of: .commitsAreDurable)
         comparedCommits += 1
         let holding = QuorumDurability.quorumHolding(facts.commitIndex, term, by: deciding, world)
         if holding.holds { return }
@@ -280,7 +281,7 @@ final class ClusterChecks {
             for gauge in gauges { ResourceLimits.check(gauge, of: node.label, &world.findings) }
             if round % 8 == 0 {
                 let broken = running.inPlace { $0.machine.violations() }
-                for broken in broken { world.violate(6, by: node.label, broken, "") }
+                for broken in broken { world.violate(.stateMachineSafety, by: node.label, broken, "") }
             }
         }
         if !world.clients.isEmpty {
@@ -341,7 +342,7 @@ final class ClusterChecks {
             guard let replica = node.replica else { continue }
             if replica.appliedIndex < commitLedger.lastIndex {
                 world.violate(
-                    10, by: node.label, "has applied \(replica.appliedIndex) at the end",
+                    .committedEntriesAreNeverLost, by: node.label, "has applied \(replica.appliedIndex) at the end",
                     "\(commitLedger.lastIndex) was committed"
                 )
             }
@@ -352,13 +353,16 @@ final class ClusterChecks {
                 mark.chainHash != commitLedger.chainHash(at: commitLedger.lastIndex)
             {
                 world.violate(
-                    10, by: node.label, "ends with a different entry at or below \(commitLedger.lastIndex)",
+                    .committedEntriesAreNeverLost, by: node.label,
+                    "ends with a different entry at or below \(commitLedger.lastIndex)",
                     "the committed entry there has term \(commitLedger.term(at: commitLedger.lastIndex) ?? .zero)")
             }
             for gauge in ResourceLimits.gauges(of: replica) {
                 ResourceLimits.check(gauge, of: node.label, &world.findings)
             }
-            for broken in replica.machine.violations() { world.violate(6, by: node.label, broken, "") }
+            for broken in replica.machine.violations() {
+                world.violate(.stateMachineSafety, by: node.label, broken, "")
+            }
         }
     }
 }

@@ -62,7 +62,7 @@ struct DurabilityCheck {
         let term = received.message.term
         guard !node.declared.runsOnCopy else {
             if let promise = Self.promise(of: received.message.body, in: term) {
-                world.violate(52, by: node.label, promise, "its directory is a copy")
+                world.violate(.diskCopiesDoNotVote, by: node.label, promise, "its directory is a copy")
             }
             return
         }
@@ -96,7 +96,8 @@ struct DurabilityCheck {
         _ body: RaftMessage.Body, in term: Term, _ label: String, _ findings: inout Findings
     ) {
         guard let promise = promise(of: body, in: term) else { return }
-        findings.add(9, by: label, promise, "its directory was wiped, and its earlier promises are lost")
+        findings.add(
+            .recoveryLosesNothing, by: label, promise, "its directory was wiped, and its earlier promises are lost")
     }
 
     private static func promise(of body: RaftMessage.Body, in term: Term) -> String? {
@@ -114,10 +115,10 @@ struct DurabilityCheck {
         of match: LogIndex, _ held: Term, in term: Term, _ diskTerm: Term, _ diskEntry: Term?,
         _ failure: String?, _ label: String, _ findings: inout Findings
     ) {
-        findings.countEvaluation(of: 8)
+        findings.countEvaluation(of: .acknowledgedDataIsDurable)
         guard failure != nil || diskTerm < term || diskEntry != held else { return }
         findings.add(
-            8, by: label, "acknowledges entry \(match) of term \(held) in term \(term)",
+            .acknowledgedDataIsDurable, by: label, "acknowledges entry \(match) of term \(held) in term \(term)",
             failure
                 ?? "its disk has term \(diskTerm) and \(diskEntry.map { "an entry of term \($0)" } ?? "no entry") there"
         )
@@ -137,16 +138,17 @@ struct DurabilityCheck {
         _ findings: inout Findings
     ) {
         let ballot = Ballot(voter: voter, term: term)
-        findings.countEvaluation(of: 2)
+        findings.countEvaluation(of: .oneVotePerTerm)
         if let other = ballots[ballot], other != candidate {
             findings.add(
-                2, by: label, "votes for \(candidate) in term \(term)", "it had voted for \(other) in that term")
+                .oneVotePerTerm, by: label, "votes for \(candidate) in term \(term)",
+                "it had voted for \(other) in that term")
         }
         ballots[ballot] = candidate
         let isPreserved = diskState.term > term || (diskState.term == term && diskState.votedFor == candidate)
         guard failure != nil || !isPreserved else { return }
         findings.add(
-            8, by: label, "votes for \(candidate) in term \(term)",
+            .acknowledgedDataIsDurable, by: label, "votes for \(candidate) in term \(term)",
             failure
                 ?? "its disk has a vote for \(diskState.votedFor?.description ?? "nobody") in term \(diskState.term)")
     }
@@ -186,7 +188,7 @@ struct DurabilityCheck {
     ) {
         guard holding < quorum else { return }
         findings.add(
-            8, by: label, "answers a client at entry \(index) of term \(term)",
+            .acknowledgedDataIsDurable, by: label, "answers a client at entry \(index) of term \(term)",
             "only \(holding) of \(nodes) disks have it")
     }
 }

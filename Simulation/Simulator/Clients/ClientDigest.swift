@@ -138,7 +138,9 @@ struct ClientDigest {
 extension World {
     /// Checks the invariants of a client's core, and adds its output to the hash. Call it before the effects are cleared.
     func observeTurn(of core: borrowing ClientCore, by label: String) {
-        if let broken = core.brokenInvariant { violate(0, by: label, broken, "an invariant of its client") }
+        if let broken = core.brokenInvariant {
+            violate(.moduleInvariants, by: label, broken, "an invariant of its client")
+        }
         var digest = ClientDigest()
         for effect in core.context.effects { digest.add(effect, of: core) }
         if !digest.isEmpty { mixIntoHash(digest.value) }

@@ -80,7 +80,7 @@ class CoreProcess: SimulatedProcess {
         let now = reading(at: world.now).monotonic
         for input in exchange(&inbox, with: []) { handleInput(input, now, world) }
         do { try submitRequests(now, world) } catch {
-            world.violate(0, by: label, "cannot submit a request: \(error)", "")
+            world.violate(.moduleInvariants, by: label, "cannot submit a request: \(error)", "")
         }
         if core.needsNonce { core.setNonce(world.nonce) }
         core.endTurn(now: now)
@@ -163,7 +163,7 @@ extension SimulatedProcess {
     func checkRollbackAlarm(_ result: RequestResult, _ world: World) {
         guard case .notDone(.rolledBack(let rollback)) = result else { return }
         world.violate(
-            13, by: label, "reports a rollback: token \(rollback.token) after \(rollback.earlierToken)",
+            .tokensIncrease, by: label, "reports a rollback: token \(rollback.token) after \(rollback.earlierToken)",
             "the cluster has lost no committed entry")
     }
 }

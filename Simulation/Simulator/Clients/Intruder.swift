@@ -195,7 +195,7 @@ extension SimulatedNode {
                 RaftMessage(term: forged, body: bodies[Int(turnCount / 8) % bodies.count]),
                 PeerEnvelope(sender: sender, receiver: receiver), into: &bytes)
             // The term of every node is checked after each turn. Only this message can make that check fail.
-            world.findings.countEvaluation(of: 30)
+            world.findings.countEvaluation(of: .removedNodesChangeNothing)
             world.send(from: processIndex, connection, bytes)
         }
     }

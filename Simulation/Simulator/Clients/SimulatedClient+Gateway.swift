@@ -81,7 +81,10 @@ extension SimulatedClient {
         guard let grant = try? JSON(parsing: response.body[...]),
             let token = grant["token"]?.stringValue.flatMap({ UInt64($0) }),
             case .integer(let milliseconds) = grant["valid_ms_from_request"]
-        else { return world.violate(0, by: label, "grants a lease over HTTP", "the response has no token or validity") }
+        else {
+            return world.violate(
+                .moduleInvariants, by: label, "grants a lease over HTTP", "the response has no token or validity")
+        }
         let validUntil = sentAt + .milliseconds(Int64(milliseconds))
         guard validUntil > steadyNow(world) else { return }
         world.exclusion.recordExtension(

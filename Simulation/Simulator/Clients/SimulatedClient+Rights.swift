@@ -68,7 +68,8 @@ extension SimulatedClient {
         switch (result, operation.input) {
         case (.notDone(.declined(.denied(let denied, let right, let name, _))), _):
             if denied != identity {
-                world.violate(29, by: label, "receives a denial for '\(denied)'", "it is '\(identity)'")
+                world.violate(
+                    .identitiesAreSeparate, by: label, "receives a denial for '\(denied)'", "it is '\(identity)'")
             }
             fact = .denied(identity: denied, right, name: name)
         case (.done(.lease), .get(let name, _)): fact = .allowed(identity: identity, .read, name: name)

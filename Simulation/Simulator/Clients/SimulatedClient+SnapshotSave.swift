@@ -92,7 +92,8 @@ extension SimulatedClient {
                 world.nodes.contains(where: { $0.id == server && world.atlas.hasDamagedSnapshots(of: $0.processIndex) })
             else {
                 world.violate(
-                    9, by: label, "received an invalid snapshot: \(error)", "the snapshot was not damaged on its node")
+                    .recoveryLosesNothing, by: label, "received an invalid snapshot: \(error)",
+                    "the snapshot was not damaged on its node")
                 return snapshotSave = nil
             }
             world.statistics.detectedDamage += 1

@@ -147,14 +147,17 @@ extension SimulatedClient {
     private func checkStop(_ world: World) {
         for claim in tenureOutcomes.pending {
             world.violate(
-                16, by: label, "has stopped", "it never learned the result of its release of claim \(claim)")
+                .abandonedLeasesBecomeFree, by: label, "has stopped",
+                "it never learned the result of its release of claim \(claim)")
         }
         for claim in tenureOutcomes.reportedTwice {
-            world.violate(16, by: label, "has stopped", "it received two results for its claim \(claim)")
+            world.violate(
+                .abandonedLeasesBecomeFree, by: label, "has stopped", "it received two results for its claim \(claim)")
         }
         for (name, tracked) in world.checks.claims.activeClaims where tenureOutcomes.released.contains(tracked.claim) {
             world.violate(
-                16, by: label, "has stopped after the confirmed release of its claim \(tracked.claim) of \(name)",
+                .abandonedLeasesBecomeFree, by: label,
+                "has stopped after the confirmed release of its claim \(tracked.claim) of \(name)",
                 "it is valid until \(tracked.deadline) of log time")
         }
     }

@@ -156,7 +156,8 @@ extension SimulatedClient {
         guard tenure.validity.finishesInGrace, tenure.validity.progressTimeout == nil else { return }
         guard now < tenure.askedToStopAt + Self.workGrace + .seconds(1) else { return }
         world.violate(
-            16, by: label, "has given up \(tenure.name) as hung at \(seconds(now)) of its clock",
+            .abandonedLeasesBecomeFree, by: label,
+            "has given up \(tenure.name) as hung at \(seconds(now)) of its clock",
             "its work was asked to stop at \(seconds(tenure.askedToStopAt)), with a grace of \(Self.workGrace)")
     }
 
@@ -253,7 +254,7 @@ extension SimulatedClient {
             return
         }
         world.violate(
-            16, by: label,
+            .abandonedLeasesBecomeFree, by: label,
             "holds \(tenure.name) with token \(tenure.token) until \(seconds(tenure.validity.heldUntil)) of its clock",
             "its work was last active at \(seconds(limit)) including the TTL of \(tenure.details.ttl)")
     }

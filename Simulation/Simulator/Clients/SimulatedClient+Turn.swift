@@ -137,7 +137,7 @@ extension SimulatedClient {
             case .leaseChanged(let lease, let state): handleLeaseState(lease, state, world)
             case .watchUpdated(let watch, let update): handleWatchEvent(update, of: watch, world)
             case .clusterChanged(let old, let new):
-                world.violate(0, by: label, "switches to cluster \(new)", "\(old) is the only cluster")
+                world.violate(.moduleInvariants, by: label, "switches to cluster \(new)", "\(old) is the only cluster")
             }
         }
     }

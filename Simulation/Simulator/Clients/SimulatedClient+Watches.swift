@@ -49,7 +49,7 @@ extension SimulatedClient {
                 recordRights(.denied(identity: identity, right, name: name), since: watches[index].requestedAt, world)
                 return retryWatch(index, world)
             }
-            world.violate(19, by: label, "cannot watch: \(error)", "the name is valid")
+            world.violate(.watchesAreComplete, by: label, "cannot watch: \(error)", "the name is valid")
         }
     }
 

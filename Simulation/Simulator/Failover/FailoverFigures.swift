@@ -46,10 +46,10 @@ package struct FailoverFigures: Hashable, Sendable {
     /// Checks that all clients hold their leases, if the fault has ended long enough before (property 55).
     func checkRecovery(at milliseconds: Int, _ findings: inout Findings) {
         guard let fault, milliseconds >= fault.at + fault.lasts + FailoverPlan.recoveryTime else { return }
-        findings.countEvaluation(of: 55)
+        findings.countEvaluation(of: .overloadEndsWithItsCause)
         guard holders < clients else { return }
         findings.add(
-            55, by: "the clients", "hold \(holders) of \(clients) leases",
+            .overloadEndsWithItsCause, by: "the clients", "hold \(holders) of \(clients) leases",
             "fault #\(fault.number) ended a minute ago: \(summary)")
     }
 
@@ -58,20 +58,22 @@ package struct FailoverFigures: Hashable, Sendable {
     func check(_ findings: inout Findings) {
         if let fault, fault.kind == .pause, fault.lasts > FailoverPlan.toleratedPause { return }
         let period = fault.map { "after fault #\($0.number)" } ?? "at the start"
-        if fault != nil, holders + losses >= clients { findings.countEvaluation(of: 46) }
+        if fault != nil, holders + losses >= clients { findings.countEvaluation(of: .noLeaseIsLostAtFailover) }
         if losses > 0 {
             findings.add(
-                46, by: "the clients", "lost \(losses) of \(clients) leases \(period)",
+                .noLeaseIsLostAtFailover, by: "the clients", "lost \(losses) of \(clients) leases \(period)",
                 "a majority was running: \(summary)")
         }
-        if fault != nil, elections > 0 { findings.countEvaluation(of: 47) }
+        if fault != nil, elections > 0 { findings.countEvaluation(of: .oneElectionPerFailover) }
         if elections > 1 {
-            findings.add(47, by: "the cluster", "elected \(elections) leaders \(period)", "one is enough: \(summary)")
+            findings.add(
+                .oneElectionPerFailover, by: "the cluster", "elected \(elections) leaders \(period)",
+                "one is enough: \(summary)")
         }
-        if fault != nil { findings.countEvaluation(of: 48) }
+        if fault != nil { findings.countEvaluation(of: .failoverCausesFewDials) }
         if fault != nil, dials > Self.maxDialsPerClient * clients {
             findings.add(
-                48, by: "the clients", "dialed \(dials) times \(period)",
+                .failoverCausesFewDials, by: "the clients", "dialed \(dials) times \(period)",
                 "\(clients) clients may dial \(Self.maxDialsPerClient) times each: \(summary)")
         }
     }

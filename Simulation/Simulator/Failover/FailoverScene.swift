@@ -39,7 +39,9 @@ final class FailoverScene {
     func awaitGrants(_ world: World) {
         let isServed = world.run(for: RecoveryPhase.timeLimit) { everGranted == plan.clients }
         guard !isServed, world.violations.isEmpty else { return }
-        world.violate(22, by: "the cluster", "has granted \(everGranted) leases", "\(plan.clients) clients ask for one")
+        world.violate(
+            .livenessAfterHealing, by: "the cluster", "has granted \(everGranted) leases",
+            "\(plan.clients) clients ask for one")
     }
 
     private func finishPeriod(before milliseconds: Int, _ world: World, _ progress: Run.Progress?) {

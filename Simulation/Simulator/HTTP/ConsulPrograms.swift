@@ -165,7 +165,9 @@ final class PatroniNode: HTTPProgram {
             let isUnchanged = response.json.firstElement?["ModifyIndex"]?.integerValue == index
             earlyReturns = isUnchanged && now - sentAt < wait / 2 ? earlyReturns + 1 : 0
             if earlyReturns > 3, isCalm(since: world.now) {
-                world.violate(40, by: label, "gets \(earlyReturns) blocking reads back early", "its key is unchanged")
+                world.violate(
+                    .gatewaysRespondWhenTheyShould, by: label, "gets \(earlyReturns) blocking reads back early",
+                    "its key is unchanged")
             }
             runCycle()
         }

@@ -165,7 +165,9 @@ final class LibraryClient: HTTPProgram {
         attempt("POST renew", reference(claim)) { [unowned self] response, sentAt in
             guard let response else { return renew(claim) }
             guard response.status == 200 else {
-                if now < heldUntil { world.violate(12, by: label, "gets \(response.text)", "its lease is still valid") }
+                if now < heldUntil {
+                    world.violate(.noEarlyExpiration, by: label, "gets \(response.text)", "its lease is still valid")
+                }
                 return
             }
             guard now < heldUntil, extend(by: response.json, sentAt: sentAt) else { return }
@@ -181,7 +183,10 @@ final class LibraryClient: HTTPProgram {
                 return after(.seconds(1)) { [unowned self] in count(under: claim) }
             }
             let value = Int(response.text) ?? 0
-            if value < saved { world.violate(35, by: label, "reads \(value)", "a write of \(saved) was acknowledged") }
+            if value < saved {
+                world.violate(
+                    .recordsAreFencedAndVersioned, by: label, "reads \(value)", "a write of \(saved) was acknowledged")
+            }
             save(value + 1, replacing: response.field("ETag"), under: claim)
         }
     }

@@ -72,7 +72,8 @@ final class PollingScript: HTTPProgram {
             fields: ["Idempotency-Key: \(random.next())"], to: address, timeout: .seconds(1)
         ) { [unowned self] response in
             if response == nil, isCalm(since: sentAt) {
-                world.violate(40, by: label, "gets no response within a second", "nothing has failed")
+                world.violate(
+                    .gatewaysRespondWhenTheyShould, by: label, "gets no response within a second", "nothing has failed")
             }
             after(.milliseconds(400)) { [unowned self] in run() }
         }

@@ -99,7 +99,9 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         blockingAcquires.removeAll { position(of: $0.id) == nil }
         if !isCutOff { blockingAcquires = blockingAcquires.map { ($0.id, world.now) } }
         guard let since = blockingAcquires.first?.since, world.now - since > 4_000_000_000 else { return }
-        world.violate(40, by: label, "still holds a blocking acquire", "it is cut off since \(seconds(since))")
+        world.violate(
+            .gatewaysRespondWhenTheyShould, by: label, "still holds a blocking acquire",
+            "it is cut off since \(seconds(since))")
     }
 
     // MARK: Turns

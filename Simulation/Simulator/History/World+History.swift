@@ -37,12 +37,14 @@ extension World {
         for violation in byLog.violations.prefix(3) { findings.add(violation) }
         let linear = LinearizabilityChecker().check(history.markingIndeterminate(indeterminate))
         for violation in linear.violations.prefix(3) { findings.add(violation) }
-        if byLog.comparedCount > 0 { findings.countEvaluation(of: 17) }
+        if byLog.comparedCount > 0 { findings.countEvaluation(of: .linearizability) }
         if linear.checkedCalls > 0 { findings.countEvaluation(of: .linearizabilitySearch) }
         statistics.checkedOperations += UInt64(byLog.comparedCount + linear.checkedCalls)
-        findings.countEvaluation(of: 26)
+        findings.countEvaluation(of: .fleetIsNotVacuous)
         if let gap = byLog.firstMissingEntry {
-            violate(26, by: "the log checker", "did not receive entry \(gap)", "every committed entry is recorded")
+            violate(
+                .fleetIsNotVacuous, by: "the log checker", "did not receive entry \(gap)",
+                "every committed entry is recorded")
         }
         statistics.undecidedNames += UInt64(linear.undecidedNames.count)
         statistics.sharedNames += UInt64(linear.skippedNames.count)

@@ -68,7 +68,7 @@ final class LastingScene {
             "does not finish a change")
         if world.plan.faults.isEmpty, let command = plan.command { checkSuccess(of: command) }
         world.statistics.recoveryTimes = [longestWait / 1_000_000]
-        world.findings.countEvaluation(of: 53)
+        world.findings.countEvaluation(of: .healthyMajorityServes)
     }
 
     /// Starts the holders, whose renewals are spread over their interval, and makes the first node the leader.
@@ -175,6 +175,7 @@ final class LastingScene {
 
     private func require(_ condition: Bool, _ failure: @autoclosure () -> String) {
         guard !condition, world.violations.isEmpty else { return }
-        world.violate(53, by: "the cluster", failure(), "its faults leave a healthy, connected majority")
+        world.violate(
+            .healthyMajorityServes, by: "the cluster", failure(), "its faults leave a healthy, connected majority")
     }
 }

@@ -57,7 +57,7 @@ final class CronClient: CoreProcess {
         }
         if let other = answering.first(where: { !$0.hasEnded && couldAnswerInTime($0.node) }) {
             world.violate(
-                MistakeScene.property, by: label, "gets a lease from the stranger",
+                .mistakesGiveNoSecondHolder, by: label, "gets a lease from the stranger",
                 "\(other.node.label) answers for another cluster")
         }
     }

@@ -20,7 +20,6 @@ final class MistakeScene {
         let receivedAt: UInt64
     }
 
-    static let property = 54
     private static let samplePeriod = Nanoseconds.milliseconds(50)
 
     private let world: World
@@ -67,7 +66,7 @@ final class MistakeScene {
         // Each promise is kept or broken within its limit, unless the cluster keeps changing.
         let recently = world.now - 2_000_000_000
         for _ in 0..<60 where !service.arePromisesKept(since: recently) { run(for: .milliseconds(500)) }
-        world.findings.countEvaluation(of: Self.property)
+        world.findings.countEvaluation(of: .mistakesGiveNoSecondHolder)
     }
 
     /// Initializes the cluster, takes the images and the backup, and lets the cluster go on.
@@ -251,7 +250,7 @@ final class MistakeScene {
         node.running?.inPlace { replica in
             let mayReuseTerms = oracle.excuses.contains(.unseenRollback(replica.cluster))
             for broken in replica.violations() where !(mayReuseTerms && replica.raft.violations().contains(broken)) {
-                world.violate(0, by: node.label, broken, "")
+                world.violate(.moduleInvariants, by: node.label, broken, "")
             }
         }
     }
@@ -298,7 +297,7 @@ final class MistakeScene {
         // The excuse may be younger than the last sample.
         oracle.sampleExcuses(world)
         guard let excuse = oracle.excuses.first(where: { $0.covers(grant.cluster, other.cluster) }) else {
-            return world.violate(Self.property, by: client.label, what, against)
+            return world.violate(.mistakesGiveNoSecondHolder, by: client.label, what, against)
         }
         if !exchange(&isExcused, with: true) {
             tell("not guaranteed, after \(excuse): \(client.label) \(what), but \(against)")
@@ -306,7 +305,9 @@ final class MistakeScene {
     }
 
     private func require(_ condition: Bool, _ what: @autoclosure () -> String, _ against: String) {
-        if !condition, world.violations.isEmpty { world.violate(Self.property, by: "the cluster", what(), against) }
+        if !condition, world.violations.isEmpty {
+            world.violate(.mistakesGiveNoSecondHolder, by: "the cluster", what(), against)
+        }
     }
 
     // MARK: The trace

@@ -27,7 +27,7 @@ final class PortClient: HTTPProcess {
             let named = response.field("Leasehold-Cluster") ?? ""
             guard let cluster = own.first(where: { $0.description == named }) else {
                 return world.violate(
-                    MistakeScene.property, by: port.label, "grants a lease of cluster \(named)",
+                    .mistakesGiveNoSecondHolder, by: port.label, "grants a lease of cluster \(named)",
                     "its node belongs to another cluster")
             }
             let grant = MistakeScene.Grant(token: FencingToken(token), cluster: cluster, receivedAt: world.now)

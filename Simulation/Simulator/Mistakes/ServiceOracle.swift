@@ -71,7 +71,7 @@ struct ServiceOracle {
         }
         if let broken = promises.first(where: { $0.dueAt < world.now }) {
             world.violate(
-                MistakeScene.property, by: "cluster \(broken.cluster)", "grants nothing through \(broken.route)",
+                .mistakesGiveNoSecondHolder, by: "cluster \(broken.cluster)", "grants nothing through \(broken.route)",
                 "it has had a healthy majority for 10 s")
         }
     }

@@ -145,7 +145,7 @@ package final class SimulatedNode: SimulatedProcess {
             world.checks.recordStart(of: self, world)
             if let damage {
                 world.violate(
-                    9, by: label, "starts",
+                    .recoveryLosesNothing, by: label, "starts",
                     "\(damage.kind.rawValue) destroyed acknowledged data in \(damage.file) at \(damage.ranges)"
                 )
             }
@@ -165,7 +165,8 @@ package final class SimulatedNode: SimulatedProcess {
             } else if world.atlas.explains(error, of: processIndex) {
                 world.statistics.detectedDamage += 1
             } else {
-                world.violate(9, by: label, "does not start: \(error.description)", "its disk is not damaged")
+                world.violate(
+                    .recoveryLosesNothing, by: label, "does not start: \(error.description)", "its disk is not damaged")
             }
         }
     }
@@ -393,10 +394,13 @@ package final class SimulatedNode: SimulatedProcess {
             replica.machine.rights.areRestricted
                 ? callers.first { unsafe replica.machine.rights.isBlocked($0.identity.bytes.span.bytes) } : nil
         }
-        if running.inPlace({ $0.machine.rights.areRestricted }) { world.findings.countEvaluation(of: 32) }
+        if running.inPlace({ $0.machine.rights.areRestricted }) {
+            world.findings.countEvaluation(of: .blockedIdentitiesAreDisconnected)
+        }
         guard let blocked else { return }
         world.violate(
-            32, by: label, "keeps a connection of \(blocked.identity)", "it has applied the block of that identity")
+            .blockedIdentitiesAreDisconnected, by: label, "keeps a connection of \(blocked.identity)",
+            "it has applied the block of that identity")
     }
 
     /// A node keeps no connection whose credential has expired, or whose revocation it has applied (property 32).
@@ -407,11 +411,13 @@ package final class SimulatedNode: SimulatedProcess {
         world.findings.countEvaluation(of: .credentialConnections)
         let ledger = world.checks.claims.credentials
         for (_, id) in known where (ledger[id]?.validUntil ?? .never) + .seconds(1) <= wallTime && exitReason == nil {
-            world.violate(32, by: label, "keeps a connection with credential \(id)", "it has expired on its clock")
+            world.violate(
+                .blockedIdentitiesAreDisconnected, by: label, "keeps a connection with credential \(id)",
+                "it has expired on its clock")
         }
         guard let revoked else { return }
         world.violate(
-            32, by: label, "keeps a connection with credential \(revoked.credential)",
+            .blockedIdentitiesAreDisconnected, by: label, "keeps a connection with credential \(revoked.credential)",
             "it has applied the revocation of that credential")
     }
 
@@ -438,7 +444,8 @@ package final class SimulatedNode: SimulatedProcess {
         case .programTooOld where isTooOld(world): break
         case .journalCorrupt(let message) where world.atlas.explains(message, of: processIndex):
             world.statistics.detectedDamage += 1
-        default: world.violate(0, by: label, "stopped by itself: \(reason)", "there is no reason for it")
+        default:
+            world.violate(.moduleInvariants, by: label, "stopped by itself: \(reason)", "there is no reason for it")
         }
     }
 }

@@ -174,7 +174,7 @@ extension World {
     /// Does what the server does when a node withdraws. Crashes and delayed messages are no reason for that (property 52).
     func withdraw(_ node: SimulatedNode, for fault: DirectoryFault, of incarnation: Incarnation) {
         if fault != .rolledBack || !node.declared.runsOnCopy && !atlas.isDamaged(node.processIndex) {
-            violate(52, by: node.label, "withdraws as \(fault)", "its disk has lost no synced write")
+            violate(.diskCopiesDoNotVote, by: node.label, "withdraws as \(fault)", "its disk has lost no synced write")
         }
         // Damage to the last batch is a rollback too. Such a node is outside the core, so it stays down.
         guard node.declared.runsOnCopy || plan.mistakes != nil else { return statistics.detectedDamage += 1 }

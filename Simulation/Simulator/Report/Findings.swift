@@ -19,29 +19,31 @@ struct Findings: Sendable {
     var event: UInt64 = 0
 
     /// Creates an empty list. All properties except `disabled` are checked.
-    init(disabled: Set<Int> = []) {
-        for property in disabled.sorted() where (0..<64).contains(property) { self.disabled |= 1 << UInt64(property) }
+    init(disabled: Set<Property> = []) {
+        for property in Property.allCases where disabled.contains(property) {
+            self.disabled |= 1 << UInt64(property.rawValue)
+        }
     }
 
     var isEmpty: Bool { violations.isEmpty }
 
     /// Whether a property is checked.
-    func isEnabled(_ property: Int) -> Bool {
+    func isEnabled(_ property: Property) -> Bool {
         #if PLANTED_BUGS
         // Planted bugs must be found by their external effects, so module invariants are ignored.
-        if property == 0, unsafe PlantedBugs.active != nil { return false }
+        if property == .moduleInvariants, unsafe PlantedBugs.active != nil { return false }
         #endif
-        return disabled & (1 << UInt64(property)) == 0
+        return disabled & (1 << UInt64(property.rawValue)) == 0
     }
 
     /// Counts a comparison that could have found a violation. Call it after all conditions that skip the comparison.
-    mutating func countEvaluation(of property: Int) { evaluations[property] += 1 }
+    mutating func countEvaluation(of property: Property) { evaluations[property.rawValue] += 1 }
 
     mutating func countEvaluation(of part: Property.Part) { evaluations[part.rawValue] += 1 }
 
     /// Reports that two facts contradict each other. The messages are only built if the property is checked.
     mutating func add(
-        _ property: Int, by process: @autoclosure () -> String, _ what: @autoclosure () -> String,
+        _ property: Property, by process: @autoclosure () -> String, _ what: @autoclosure () -> String,
         _ against: @autoclosure () -> String
     ) {
         guard isEnabled(property) else { return }
@@ -51,7 +53,8 @@ struct Findings: Sendable {
 
     /// Ends the run with a violation that cannot be disabled.
     mutating func abort(_ what: String) {
-        violations.append(Violation(0, detectedAt: now, event: event, by: "the run", fact: what, conflictingFact: ""))
+        violations.append(
+            Violation(.moduleInvariants, detectedAt: now, event: event, by: "the run", fact: what, conflictingFact: ""))
     }
 
     /// Adds a violation that a check of the whole run has found.

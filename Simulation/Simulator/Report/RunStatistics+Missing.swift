@@ -6,7 +6,12 @@ extension RunStatistics {
     package static let minSeedsForRareEvents = 1_000
 
     /// ``minSeeds`` seeds may miss these evaluations with a probability above one in a million.
-    private static let rareEvaluations = [28, 30, 33, 38, 39, 42, 45, 50, 52] + rareParts.map(\.rawValue)
+    private static let rareEvaluations: [Int] = rareProperties.map(\.rawValue) + rareParts.map(\.rawValue)
+    private static let rareProperties: [Property] = [
+        .wrongClocksStepDown, .removedNodesChangeNothing, .credentialsAreCurrent, .httpClientsKeepTheirLeases,
+        .freeLeasesReachHTTPClients, .powerlessIdentitiesCauseNoEntry, .membersAreNotExchangedWithoutCause,
+        .leaderWithLowDiskStepsDown, .diskCopiesDoNotVote,
+    ]
     private static let rareParts: [Property.Part] = [
         .credentialConnections, .credentialCommands, .progressAfterRestore,
     ]

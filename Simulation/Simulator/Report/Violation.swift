@@ -1,7 +1,7 @@
 /// A violated property: when it was detected, and the two facts that contradict each other.
 package struct Violation: Hashable, Sendable, CustomStringConvertible {
-    /// Number of the property, see `Simulation/Reference/Properties.md`. Zero for an internal invariant.
-    package var property: Int
+    /// The violated property.
+    package var property: Property
     /// True time in nanoseconds.
     package var detectedAt: UInt64
     /// Number of the event after which it was detected.
@@ -15,7 +15,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
 
     /// Creates a violation.
     package init(
-        _ property: Int, detectedAt: UInt64, event: UInt64, by process: String, fact: String, conflictingFact: String
+        _ property: Property, detectedAt: UInt64, event: UInt64, by process: String, fact: String,
+        conflictingFact: String
     ) {
         self.property = property
         self.detectedAt = detectedAt
@@ -28,15 +29,18 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     /// The verdict of a run with this violation.
     package var verdict: Verdict {
         switch property {
-        case 16, 22, 23, 28, 46, 47, 48, 50, 51, 53, 55: .liveness
-        case 17, 18: .linearizability
+        case .abandonedLeasesBecomeFree, .livenessAfterHealing, .termsStayStable, .wrongClocksStepDown,
+            .noLeaseIsLostAtFailover, .oneElectionPerFailover, .failoverCausesFewDials, .leaderWithLowDiskStepsDown,
+            .slowClusterKeepsWorking, .healthyMajorityServes, .overloadEndsWithItsCause:
+            .liveness
+        case .linearizability, .readsAreCurrent: .linearizability
         default: .safety
         }
     }
 
     /// The violation in one line.
     package var description: String {
-        "property \(property) at \(seconds(detectedAt)), event \(event): \(process) \(fact)"
+        "property \(property.rawValue) at \(seconds(detectedAt)), event \(event): \(process) \(fact)"
             + (conflictingFact.isEmpty ? "" : "; but \(conflictingFact)")
     }
 }

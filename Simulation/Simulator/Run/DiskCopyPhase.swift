@@ -47,7 +47,8 @@ struct DiskCopyPhase {
         for node in [original, randomNode()] where !recovery.hasFailed { restart([node]) }
         world.run(for: .seconds(2))
         if world.checks.automation.additions != additions || original.id != id {
-            world.violate(52, by: spare.label, "is added to the cluster", "it is a clone of \(original.label)")
+            world.violate(
+                .diskCopiesDoNotVote, by: spare.label, "is added to the cluster", "it is a clone of \(original.label)")
         }
         world.loseDisk(of: spare)
         spare.listing = listing
@@ -80,9 +81,10 @@ struct DiskCopyPhase {
         world.markFault(of: node, "gets a copy of a disk")
         (node.disk, node.declared.copiedDirectory, node.declared.hasWithdrawn) = (image, incarnation, false)
         world.start(node)
-        world.findings.countEvaluation(of: 52)
+        world.findings.countEvaluation(of: .diskCopiesDoNotVote)
         guard !world.run(for: .seconds(30), until: { node.declared.hasWithdrawn }), !recovery.hasFailed else { return }
-        world.violate(52, by: node.label, "does not withdraw from consensus", "its directory is a copy")
+        world.violate(
+            .diskCopiesDoNotVote, by: node.label, "does not withdraw from consensus", "its directory is a copy")
     }
 
     private mutating func restart(_ nodes: [SimulatedNode]) {

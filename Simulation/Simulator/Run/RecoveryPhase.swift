@@ -85,7 +85,7 @@ struct RecoveryPhase {
             expect("the settings are not restored") { operating.hasRestoredSettings || lacksQuorum() }
         }
         probe([probeClient], without: lost, unless: lacksQuorum)
-        if probeClient.probe?.heldClaim != nil { world.findings.countEvaluation(of: 22) }
+        if probeClient.probe?.heldClaim != nil { world.findings.countEvaluation(of: .livenessAfterHealing) }
         if !lost.isEmpty, !hasFailed { world.reconnect(lost) }
     }
 
@@ -153,7 +153,8 @@ struct RecoveryPhase {
                 let count = world.checks.automation.additions[name, default: 0] - before[name, default: 0]
                 if count > 2 {
                     world.violate(
-                        45, by: "the cluster", "has added \(name) \(count) times", "no list or disk has changed")
+                        .membersAreNotExchangedWithoutCause, by: "the cluster", "has added \(name) \(count) times",
+                        "no list or disk has changed")
                 }
             }
         }
@@ -258,7 +259,7 @@ struct RecoveryPhase {
         guard !isQuiet, !hasFailed else { return }
         let unfinishedWork =
             world.workInFlight.isEmpty ? "the nodes have different states" : world.workInFlight.joined(separator: ", ")
-        world.violate(24, by: "the cluster", unfinishedWork, "there were no requests for \(Self.timeLimit)")
+        world.violate(.limitsHold, by: "the cluster", unfinishedWork, "there were no requests for \(Self.timeLimit)")
     }
 
     /// Runs until the condition holds. Does nothing after a failure.

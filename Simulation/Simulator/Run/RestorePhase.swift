@@ -43,7 +43,10 @@ struct RestorePhase {
             for holder in backup.machine.lease(named: SimulatedRunner.leaseName).holders {
                 world.addAndStart(FormerHolder(of: holder.claimID, world))
             }
-        } catch { world.violate(9, by: "the operator", "cannot restore a backup: \(error)", "no disk is damaged") }
+        } catch {
+            world.violate(
+                .recoveryLosesNothing, by: "the operator", "cannot restore a backup: \(error)", "no disk is damaged")
+        }
         guard !recovery.hasFailed else { return recovery.livenessFailures }
         let base = world.checks.committedIndex
         // A new client uses the restored cluster at once. The others wait until every node has left the former one.

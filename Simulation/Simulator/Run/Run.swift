@@ -7,8 +7,8 @@ package struct Run {
     /// The plan.
     package let plan: Plan
 
-    /// Numbers of properties that are not checked. Tests use this to show that a check can fail.
-    package var disabledProperties: Set<Int> = []
+    /// The properties that are not checked. Tests use this to show that a check can fail.
+    package var disabledProperties: Set<Property> = []
 
     /// Ends a run before an event that would trap.
     package struct Abort: Codable, Hashable, Sendable {
@@ -41,7 +41,7 @@ package struct Run {
     package func runWithHistory(recorder: TraceRecorder? = nil) -> (report: Report, history: History) {
         let world = World(plan)
         world.recorder = recorder
-        let others = Property.all.map(\.number).filter { $0 != 0 && $0 != MistakeScene.property }
+        let others = Property.allCases.filter { $0 != .moduleInvariants && $0 != .mistakesGiveNoSecondHolder }
         world.findings = Findings(disabled: disabledProperties.union(plan.mistakes == nil ? [] : others))
         world.abort = abort
         // Its clients refer to it until the end.

@@ -28,7 +28,7 @@ struct SlowdownPhase {
         let isOnlyDisks = plan.roundTrip + plan.turnDelay + plan.lossPerTenThousand == 0
         require(needless <= (isOnlyDisks ? 0 : 2), "has had \(needless) needless elections")
         require(holders.figures.losses == 0, "has cost \(holders.figures.losses) holders their leases")
-        if plan.isTolerated { world.findings.countEvaluation(of: 51) }
+        if plan.isTolerated { world.findings.countEvaluation(of: .slowClusterKeepsWorking) }
         guard world.violations.isEmpty else { return }
         world.setSlowdown(nil)
         for holder in holders.clients { holder.terminate(world) }
@@ -60,7 +60,7 @@ struct SlowdownPhase {
 
     private func require(_ condition: Bool, _ failure: @autoclosure () -> String) {
         guard plan.isTolerated, !condition, world.violations.isEmpty else { return }
-        world.violate(51, by: "the cluster", failure(), "it must tolerate \(plan.summary)")
+        world.violate(.slowClusterKeepsWorking, by: "the cluster", failure(), "it must tolerate \(plan.summary)")
     }
 }
 

@@ -53,8 +53,10 @@ final class SimulatedCommand {
         guard newest > token, !exchange(&hasSuccessor, with: true),
             world.exclusion.clockTrust.isReliable(runner.processIndex, confirmedAt: startedAt)
         else { return }
-        world.findings.countEvaluation(of: 49)
+        world.findings.countEvaluation(of: .commandIsDeadBeforeNextGrant)
         guard isAlive else { return }
-        world.violate(49, by: runner.label, "still runs its command with token \(token)", "token \(newest) was granted")
+        world.violate(
+            .commandIsDeadBeforeNextGrant, by: runner.label, "still runs its command with token \(token)",
+            "token \(newest) was granted")
     }
 }

@@ -303,7 +303,7 @@ package final class World {
             let still = max(node.pausedUntil, node.stalledUntil, node.disk.faults.stalledUntil)
             let isSlow = node.disk.faults.slowFactor > 1 || node.slowness > 0 || still > now
             guard isSlow || time > step else {
-                return violate(22, by: node.label, "has not stopped", reason)
+                return violate(.livenessAfterHealing, by: node.label, "has not stopped", reason)
             }
             expectEnd(of: node, startCount: startCount, within: isSlow ? time : time - step, reason)
         }
@@ -317,7 +317,7 @@ package final class World {
 
     /// Reports a violation: the observed fact, and the fact that it contradicts.
     func violate(
-        _ property: Int, by process: @autoclosure () -> String, _ what: @autoclosure () -> String,
+        _ property: Property, by process: @autoclosure () -> String, _ what: @autoclosure () -> String,
         _ against: @autoclosure () -> String
     ) { findings.add(property, by: process(), what(), against()) }
 

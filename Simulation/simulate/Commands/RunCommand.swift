@@ -68,7 +68,7 @@ private struct RunSummary: Encodable {
     var seed: UInt64
     var profile: Profile
     var outcome: Outcome
-    var property: Int?
+    var property: Property?
     var headline: String
     var hash: String?
     var statistics: RunStatistics?

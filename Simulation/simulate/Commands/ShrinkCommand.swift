@@ -64,7 +64,7 @@ struct ShrinkRun {
     /// How a run failed. Two equal values count as the same failure.
     private struct Failure: Equatable {
         var outcome: Outcome
-        var property: Int?
+        var property: Property?
     }
 
     private static func failure(_ ending: JobResult) -> Failure {

@@ -7,7 +7,7 @@ package struct FleetResults: Sendable {
         package var seed: UInt64
         package var profile: Profile
         package var outcome: Outcome
-        package var property: Int?
+        package var property: Property?
         package var headline: String
         package var command: String
         package var report: [String]

@@ -6,8 +6,8 @@ import Simulator
 struct MutantSearch: Sendable {
     /// The result of a search.
     enum Ending: Sendable {
-        /// One of the bug's expected properties was violated. Contains its number and the message.
-        case found(Int, String)
+        /// One of the bug's expected properties was violated. Contains that property and the message.
+        case found(Property, String)
         /// No seed violated an expected property.
         case spent
     }
@@ -16,8 +16,8 @@ struct MutantSearch: Sendable {
     struct Stray: Sendable {
         var seed: UInt64
         var profile: String
-        /// Number of the property, or nil for other failures.
-        var property: Int?
+        /// The violated property, or nil for other failures.
+        var property: Property?
         var what: String
     }
 
@@ -36,7 +36,7 @@ struct MutantSearch: Sendable {
     /// All unexpected failures.
     var strays: [Stray] = []
     /// A failure that is not confirmed. The same seed must pass without the bug.
-    var suspicion: (property: Int?, what: String)?
+    var suspicion: (property: Property?, what: String)?
     /// Seeds that fail without the bug.
     var controlFailures: [String] = []
 
@@ -48,7 +48,7 @@ struct MutantSearch: Sendable {
     }
 
     /// The expected property that found the bug.
-    var finder: Int? {
+    var finder: Property? {
         if case .found(let property, _) = ending { return property }
         return nil
     }
@@ -159,7 +159,7 @@ struct MutantHunt {
     }
 
     /// The violated property of a seed, or another failure.
-    private static func failure(of ending: JobResult) -> (property: Int?, what: String)? {
+    private static func failure(of ending: JobResult) -> (property: Property?, what: String)? {
         switch ending {
         case .crashed(let status, let errorLines):
             let errorText = errorLines.first { $0.contains("atal error") } ?? errorLines.last ?? ""
@@ -169,8 +169,8 @@ struct MutantHunt {
             switch result.outcome {
             case .passed, .empty, .determinism, .crash, .timeout, .interrupted: return nil
             case .safety, .liveness, .linearizability:
-                // All failures to recover count as property 22.
-                return (result.property ?? 22, result.headline)
+                // All failures to recover count as a violation of liveness after healing.
+                return (result.property ?? .livenessAfterHealing, result.headline)
             }
         }
     }

@@ -41,10 +41,10 @@ extension PlantedBug {
     }
 
     /// Properties of progress that the program does not promise under the plan of this bug.
-    var unpromisedProperties: [Int] {
+    var unpromisedProperties: [Property] {
         switch self {
         // The second leader is killed while the nodes are overloaded.
-        case .dialTimeoutFixed: [47]
+        case .dialTimeoutFixed: [.oneElectionPerFailover]
         default: []
         }
     }

@@ -1,5 +1,6 @@
 #if PLANTED_BUGS
 import LeaseholdBase
+import Simulator
 
 /// The results of all rounds as a Markdown table with one row per bug.
 struct MutantTable {
@@ -24,7 +25,7 @@ struct MutantTable {
             let own = searches.filter { $0.bug == bug }
             let taken = own.map { $0.finder == nil ? .max : $0.taken }
             let median = taken.isEmpty ? Int.max : taken.sorted()[(taken.count - 1) / 2]
-            let finders = Set(own.compactMap(\.finder)).sorted()
+            let finders = Set(own.compactMap(\.finder)).sorted { $0.rawValue < $1.rawValue }
             let row = [
                 "`\(bug.rawValue)`", bug.trial.summary + (bug.hasScript ? " (with its own plan)" : ""),
                 Self.list(bug.trial.properties), Self.list(finders),
@@ -48,14 +49,17 @@ struct MutantTable {
         self.strays = strays
     }
 
-    private static func list(_ numbers: [Int]) -> String { numbers.map(String.init).joined(separator: ", ") }
+    /// The numbers of the properties, separated by commas.
+    private static func list(_ properties: [Property]) -> String {
+        properties.map { String($0.rawValue) }.joined(separator: ", ")
+    }
 
     private static func count(_ seeds: Int) -> String { seeds == .max ? "none" : "\(seeds)" }
 
     /// The properties, profiles and limit of a bug in one line.
     static func description(of bug: PlantedBug) -> String {
         let trial = bug.trial
-        let properties = trial.properties.map(String.init).joined(separator: ", ")
+        let properties = list(trial.properties)
         let profiles = trial.profiles.joined(separator: ", ")
         return "\(bug.rawValue): \(trial.summary) (property \(properties); \(profiles); \(trial.seeds) seeds)"
     }

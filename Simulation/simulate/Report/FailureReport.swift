@@ -24,7 +24,7 @@ package struct FailureReport {
     /// The first violation in one line, or an empty string.
     package static func headline(_ report: Report) -> String {
         if let first = report.violations.first {
-            return "property \(first.property), \(Property.name(of: first.property)): \(first.process) \(first.fact)"
+            return "property \(first.property.rawValue), \(first.property.title): \(first.process) \(first.fact)"
         }
         return report.livenessFailures.first ?? ""
     }
@@ -46,7 +46,7 @@ package struct FailureReport {
     package var contradiction: [String] {
         if let first = report.violations.first {
             let heading =
-                "  property \(first.property), \(Property.name(of: first.property)), at "
+                "  property \(first.property.rawValue), \(first.property.title), at "
                 + "\(seconds(first.detectedAt)), event "
                 + "\(first.event)"
             return [truncated(heading)] + wrapped("\(first.process) \(first.fact)", indent: "  ", maxLines: 3)

@@ -70,8 +70,8 @@ package struct SeedResult: Codable, Sendable {
     package var number: Int
     /// How it ended.
     package var outcome: Outcome
-    /// Number of the violated property, or nil.
-    package var property: Int?
+    /// The violated property, or nil. JSON contains its number.
+    package var property: Property?
     /// True time of the violation in nanoseconds.
     package var violatedAt: UInt64?
     /// The first violation in one line, or an empty string.

@@ -23,10 +23,10 @@ enum AuditScenarios {
             compare(lines, lines + lines, &$0)
             compare(lines, "{\"gap\":[1,4]}\n{\"index\":5,\"action\":\"end\"}\n", &$0)
         },
-        CheckScenario(34, "a line of an entry is missing") {
+        CheckScenario(.auditLinesAreEqual, "a line of an entry is missing") {
             compare(lines, "{\"index\":3,\"action\":\"grant\"}\n", &$0)
         },
-        CheckScenario(34, "the lines of an entry are missing") {
+        CheckScenario(.auditLinesAreEqual, "the lines of an entry are missing") {
             compare(lines, "{\"index\":5,\"action\":\"end\"}\n", &$0)
         },
     ]

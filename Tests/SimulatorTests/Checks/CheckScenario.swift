@@ -8,17 +8,17 @@ import XCTest
 /// Made-up facts that violate exactly one property, or none.
 struct CheckScenario: Sendable, CustomStringConvertible {
     /// The violated property, or nil.
-    var property: Int?
+    var property: Property?
     var what: String
     var run: @Sendable (inout Findings) -> Void
 
-    init(_ property: Int?, _ what: String, _ tell: @escaping @Sendable (inout Findings) -> Void) {
+    init(_ property: Property?, _ what: String, _ tell: @escaping @Sendable (inout Findings) -> Void) {
         self.property = property
         self.what = what
         self.run = tell
     }
 
-    var description: String { "\(property.map { "property \($0)" } ?? "nothing"): \(what)" }
+    var description: String { "\(property.map { "property \($0.rawValue)" } ?? "nothing"): \(what)" }
 }
 
 /// Checks the logs of several nodes.

@@ -9,28 +9,28 @@ enum ClaimScenarios {
     static let scenarios: [CheckScenario] = claims + exclusion + resources + bounds + statuses
 
     static let claims: [CheckScenario] = [
-        .init(12, "a lease is granted while another claim holds") {
+        .init(.noEarlyExpiration, "a lease is granted while another claim holds") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.grant(6, 500, &$0)
         },
-        .init(12, "a claim ends before its deadline in log time") {
+        .init(.noEarlyExpiration, "a claim ends before its deadline in log time") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.expire(5, 6, 999, at: 3_000, &$0)
         },
-        .init(12, "a claim ends before its deadline in true time") {
+        .init(.noEarlyExpiration, "a claim ends before its deadline in true time") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.expire(5, 6, 1_000, at: 980, &$0)
         },
-        .init(12, "a renewed claim ends at its old deadline") {
+        .init(.noEarlyExpiration, "a renewed claim ends at its old deadline") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.renew(5, 6, 800, &$0)
             bench.expire(5, 7, 1_100, &$0)
         },
-        .init(12, "a claim expires early after a clock was corrected") {
+        .init(.noEarlyExpiration, "a claim expires early after a clock was corrected") {
             var bench = ClaimFixture()
             bench.ledger.clocksWrongUntil = 1_000_000
             bench.grant(5, 2, &$0)
@@ -42,74 +42,74 @@ enum ClaimScenarios {
             bench.grant(5, 1, &$0)
             bench.expire(5, 6, 1_001, at: 500, &$0)
         },
-        .init(13, "a token decreases") {
+        .init(.tokensIncrease, "a token decreases") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.expire(5, 6, 1_000, &$0)
             bench.grant(4, 1_100, &$0)
         },
-        .init(13, "a token differs from the entry's index") {
+        .init(.tokensIncrease, "a token differs from the entry's index") {
             var bench = ClaimFixture()
             bench.grant(5, 0, token: 9, &$0)
         },
-        .init(31, "a lease is granted to a client without the right") {
+        .init(.noEffectWithoutRight, "a lease is granted to a client without the right") {
             var bench = ClaimFixture()
             bench.ledger.rights.version = 1
             bench.ledger.rights.rules = [RightsRule(identity: "client/*", right: .hold, prefix: "")]
             bench.grant(5, 0, &$0)
         },
-        .init(15, "an ended claim is renewed") {
+        .init(.endedClaimsStayEnded, "an ended claim is renewed") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.expire(5, 6, 1_000, &$0)
             bench.renew(5, 7, 1_100, &$0)
         },
-        .init(15, "a claim is renewed after its deadline") {
+        .init(.endedClaimsStayEnded, "a claim is renewed after its deadline") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.renew(5, 7, 1_000, &$0)
         },
-        .init(15, "a claim is renewed under another name") {
+        .init(.endedClaimsStayEnded, "a claim is renewed under another name") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.renew(5, 7, 100, name: "b", &$0)
         },
-        .init(15, "the renewal of an active claim is refused") {
+        .init(.endedClaimsStayEnded, "the renewal of an active claim is refused") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.renew(5, 7, 100, says: .ended(.expired), &$0)
         },
-        .init(15, "a release ends another claim") {
+        .init(.endedClaimsStayEnded, "a release ends another claim") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.release(5, by: 4, 6, &$0)
         },
-        .init(15, "a claim ends twice") {
+        .init(.endedClaimsStayEnded, "a claim ends twice") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.release(5, 6, &$0)
             bench.release(5, 7, &$0)
         },
-        .init(15, "a cancel ends another client's claim") {
+        .init(.endedClaimsStayEnded, "a cancel ends another client's claim") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             let other = RequestID(instance: ClientInstance(7), sequence: RequestSequence(4))
             let command = Command(ClaimFixture.makeHeader(6), .cancel(Cancel(target: other, name: "a")))
             bench.ledger.checkEnd(ClaimID(5), .cancelled, ClaimFixture.entry(6, 100), command, &$0)
         },
-        .init(20, "a request is granted twice") {
+        .init(.requestsTakeEffectOnce, "a request is granted twice") {
             var bench = ClaimFixture()
             bench.grant(5, 0, request: 3, &$0)
             bench.release(5, 6, &$0)
             bench.grant(7, 200, request: 3, &$0)
         },
-        .init(16, "an abandoned lease never becomes free") {
+        .init(.abandonedLeasesBecomeFree, "an abandoned lease never becomes free") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             $0.now = 9_000_000_000
             bench.ledger.checkExpirationDelays(healthySince: 0, logTimeAtStart: 0, bounds: .init(), &$0) { _ in 0 }
         },
-        .init(16, "an abandoned lease outlives its TTL with a stable leader") {
+        .init(.abandonedLeasesBecomeFree, "an abandoned lease outlives its TTL with a stable leader") {
             var bench = ClaimFixture()
             bench.grant(5, 10_000, &$0)
             $0.now = 14_000_000_000
@@ -117,7 +117,7 @@ enum ClaimScenarios {
                 $0 > 10_000_000_000 ? 1 : 0
             }
         },
-        .init(16, "each new leader restarts the TTL") {
+        .init(.abandonedLeasesBecomeFree, "each new leader restarts the TTL") {
             var bench = ClaimFixture()
             bench.grant(5, 0, ttl: 60_000, &$0)
             $0.now = 90_000_000_000
@@ -149,19 +149,19 @@ enum ClaimScenarios {
     ]
 
     static let exclusion: [CheckScenario] = [
-        .init(11, "two clients hold a lease") {
+        .init(.mutualExclusion, "two clients hold a lease") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 99
             exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
         },
-        .init(11, "one client holds two claims of a lease") {
+        .init(.mutualExclusion, "one client holds two claims of a lease") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 99
             exclusion.recordGrant("a", FencingToken(6), of: 3, "client 1", until: 200, &$0)
         },
-        .init(11, "a client keeps its lease after another client got it") {
+        .init(.mutualExclusion, "a client keeps its lease after another client got it") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 100
@@ -169,7 +169,7 @@ enum ClaimScenarios {
             $0.now = 150
             exclusion.recordExtension("a", FencingToken(5), of: 3, "client 1", until: 180, &$0)
         },
-        .init(11, "the end of an older claim does not end the newer one") {
+        .init(.mutualExclusion, "the end of an older claim does not end the newer one") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 100
@@ -178,7 +178,7 @@ enum ClaimScenarios {
             $0.now = 150
             exclusion.recordGrant("a", FencingToken(7), of: 4, "client 2", until: 300, &$0)
         },
-        .init(11, "a third holder does not hide the first") {
+        .init(.mutualExclusion, "a third holder does not hide the first") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 900, &$0)
             exclusion.clockTrust.markWrong(3)
@@ -186,13 +186,13 @@ enum ClaimScenarios {
             $0.now = 10
             exclusion.recordGrant("a", FencingToken(7), of: 5, "client 3", until: 300, &$0)
         },
-        .init(11, "another client's wrong clock is no excuse") {
+        .init(.mutualExclusion, "another client's wrong clock is no excuse") {
             var exclusion = ExclusionCheck()
             exclusion.clockTrust.markWrong(4)
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
         },
-        .init(11, "a clock that was wrong long ago is no excuse") {
+        .init(.mutualExclusion, "a clock that was wrong long ago is no excuse") {
             var exclusion = ExclusionCheck()
             exclusion.clockTrust.markWrong(3)
             exclusion.clockTrust.markRight(3, at: 1_000)
@@ -200,12 +200,12 @@ enum ClaimScenarios {
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: $0.now + 100, &$0)
             exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: $0.now + 100, &$0)
         },
-        .init(12, "a client learns too early that its lease has ended") {
+        .init(.noEarlyExpiration, "a client learns too early that its lease has ended") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)
         },
-        .init(13, "a client gets a token that is not higher") {
+        .init(.tokensIncrease, "a client gets a token that is not higher") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: false, &$0)
@@ -236,10 +236,10 @@ enum ClaimScenarios {
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
         },
-        .init(18, "a read misses an entry that was committed before it") {
+        .init(.readsAreCurrent, "a read misses an entry that was committed before it") {
             ReadCheck.checkFreshness("a", readAt: LogIndex(8), committedAtRequest: LogIndex(9), by: "client 1", &$0)
         },
-        .init(18, "a read misses a holder") {
+        .init(.readsAreCurrent, "a read misses a holder") {
             ReadCheck.checkHolders("a", observed: [FencingToken(5)], expected: FencingToken(7), by: "client 1", &$0)
         },
         .init(nil, "reads are current") {
@@ -250,17 +250,17 @@ enum ClaimScenarios {
     ]
 
     static let resources: [CheckScenario] = [
-        .init(14, "a write of an earlier tenure is accepted because its token is higher") {
+        .init(.fencingWorks, "a write of an earlier tenure is accepted because its token is higher") {
             var resources = FencedResources()
             resources.write("a", FencingToken(5), tenure: 2, isHeld: true, "client 1", &$0)
             resources.write("a", FencingToken(9), tenure: 1, isHeld: false, "client 2", &$0)
         },
-        .init(14, "a write of the current holder is rejected") {
+        .init(.fencingWorks, "a write of the current holder is rejected") {
             var resources = FencedResources()
             resources.write("a", FencingToken(9), tenure: 2, isHeld: true, "client 1", &$0)
             resources.write("a", FencingToken(8), tenure: 3, isHeld: true, "client 2", &$0)
         },
-        .init(14, "a write of an earlier tenure is rejected, even with wrong clocks") {
+        .init(.fencingWorks, "a write of an earlier tenure is rejected, even with wrong clocks") {
             var resources = FencedResources()
             resources.write("a", FencingToken(5), tenure: 2, isHeld: false, "client 1", &$0)
             resources.write("a", FencingToken(5), tenure: 1, isHeld: false, "client 2", &$0)
@@ -276,7 +276,7 @@ enum ClaimScenarios {
     ]
 
     static let bounds: [CheckScenario] = [
-        .init(23, "terms grow without bound") {
+        .init(.termsStayStable, "terms grow without bound") {
             var livelock = TermGrowthCheck()
             for second in 10...40 as ClosedRange<UInt64> {
                 $0.now = second * 1_000_000_000
@@ -305,7 +305,7 @@ enum ClaimScenarios {
                 livelock.sample(healthySince: 0, newestTerm: Term(second), &$0)
             }
         },
-        .init(23, "there are more terms than requested transfers") {
+        .init(.termsStayStable, "there are more terms than requested transfers") {
             var livelock = TermGrowthCheck()
             for second in 10...40 as ClosedRange<UInt64> {
                 $0.now = second * 1_000_000_000
@@ -313,7 +313,7 @@ enum ClaimScenarios {
                 livelock.sample(healthySince: 0, newestTerm: Term(2 * second), &$0)
             }
         },
-        .init(24, "a table exceeds its limit") {
+        .init(.limitsHold, "a table exceeds its limit") {
             ResourceLimits.check(.init(name: "links", value: 8, limit: 7), of: "node 1", &$0)
         },
         .init(nil, "a table reaches its limit") {

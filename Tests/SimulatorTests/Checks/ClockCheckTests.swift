@@ -20,7 +20,7 @@ final class ClockCheckTests: XCTestCase {
     /// The violations if two clocks run like this and evidence covers the given seconds of the first clock.
     private func found(
         _ gain: Int64, from: UInt64, to: UInt64, own: SimulatedClock, theirs: SimulatedClock
-    ) -> [Int] {
+    ) -> [Property] {
         var comparison = ClockComparison(driftPartsPerMillion: 10_000)
         // Creates evidence of the required kind, whatever the clocks did.
         func exchange(_ time: UInt64, _ reading: UInt64) {
@@ -50,12 +50,16 @@ final class ClockCheckTests: XCTestCase {
 
     func testWrongEvidenceIsFound() {
         let right = clock(rate: 0, untilSecond: 90)
-        XCTAssertEqual(found(5, from: 10, to: 20, own: right, theirs: right), [27])
-        XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: right), [27])
+        XCTAssertEqual(found(5, from: 10, to: 20, own: right, theirs: right), [.clockEvidenceIsTrue])
+        XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: right), [.clockEvidenceIsTrue])
         // The clock was wrong before, but is correct now.
-        XCTAssertEqual(found(5, from: 30, to: 40, own: right, theirs: clock(rate: 50_000, untilSecond: 20)), [27])
+        XCTAssertEqual(
+            found(5, from: 30, to: 40, own: right, theirs: clock(rate: 50_000, untilSecond: 20)), [.clockEvidenceIsTrue]
+        )
         // The opposite direction.
-        XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: clock(rate: 50_000, untilSecond: 90)), [27])
+        XCTAssertEqual(
+            found(-5, from: 10, to: 20, own: right, theirs: clock(rate: 50_000, untilSecond: 90)),
+            [.clockEvidenceIsTrue])
     }
 
     func testSuspendedClockAdvancesLess() {
@@ -64,7 +68,7 @@ final class ClockCheckTests: XCTestCase {
         stopped.resume(at: 15 * second)
         let right = clock(rate: 0, untilSecond: 90)
         XCTAssertEqual(found(-5, from: 10, to: 20, own: right, theirs: stopped), [])
-        XCTAssertEqual(found(-5, from: 20, to: 30, own: right, theirs: stopped), [27])
+        XCTAssertEqual(found(-5, from: 20, to: 30, own: right, theirs: stopped), [.clockEvidenceIsTrue])
         XCTAssertEqual(found(5, from: 10, to: 20, own: stopped, theirs: right), [])
     }
 
@@ -98,6 +102,6 @@ final class ClockCheckTests: XCTestCase {
         XCTAssertTrue(findings.isEmpty)
         XCTAssertEqual(leaders.longestWatch, 19 * second)
         watch(1, seconds: 2)
-        XCTAssertEqual(findings.violations.map(\.property), [28])
+        XCTAssertEqual(findings.violations.map(\.property), [.wrongClocksStepDown])
     }
 }

@@ -43,9 +43,15 @@ enum CredentialScenarios {
             refuse(credential, applied: 9, &$0)
             refuse(nil, applied: 20, &$0)
         },
-        CheckScenario(33, "a command after the revocation") { accept(at: 10, &$0) },
-        CheckScenario(33, "a command through an unknown credential") { accept(at: 1, isKnown: false, &$0) },
-        CheckScenario(33, "a valid credential is refused") { refuse(credential, isRevoked: false, applied: 20, &$0) },
-        CheckScenario(33, "a node that lags behind refuses an unknown credential") { refuse(nil, applied: 19, &$0) },
+        CheckScenario(.credentialsAreCurrent, "a command after the revocation") { accept(at: 10, &$0) },
+        CheckScenario(.credentialsAreCurrent, "a command through an unknown credential") {
+            accept(at: 1, isKnown: false, &$0)
+        },
+        CheckScenario(.credentialsAreCurrent, "a valid credential is refused") {
+            refuse(credential, isRevoked: false, applied: 20, &$0)
+        },
+        CheckScenario(.credentialsAreCurrent, "a node that lags behind refuses an unknown credential") {
+            refuse(nil, applied: 19, &$0)
+        },
     ]
 }

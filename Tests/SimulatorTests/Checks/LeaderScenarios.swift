@@ -6,15 +6,15 @@ import Raft
 /// Elections and log clocks of leaders.
 enum LeaderScenarios {
     static let scenarios: [CheckScenario] = [
-        .init(12, "a leader counts time in which it was stalled") { checkLogTimes([0, 50, 151], &$0) },
-        .init(16, "a leader appends no clock entry although a claim is due") {
+        .init(.noEarlyExpiration, "a leader counts time in which it was stalled") { checkLogTimes([0, 50, 151], &$0) },
+        .init(.abandonedLeasesBecomeFree, "a leader appends no clock entry although a claim is due") {
             checkLogTimes([0, 100, 200, 300, 400, 500, 600, 700], owesPulses: true, &$0)
         },
         .init(nil, "a leader is late by up to two heartbeats") { checkLogTimes([0, 100, 200, 300], &$0) },
         .init(nil, "a leader without pending claims appends nothing") {
             checkLogTimes([0, 100, 200, 300, 400, 500, 600, 700, 800, 900], &$0)
         },
-        .init(1, "a node leads with votes on fewer disks than a majority") {
+        .init(.oneLeaderPerTerm, "a node leads with votes on fewer disks than a majority") {
             ElectionCheck.check(Term(4), votes: 2, of: 5, by: "node 1", &$0)
         },
         .init(nil, "a node leads with votes on a majority of the disks") {

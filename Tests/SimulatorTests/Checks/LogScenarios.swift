@@ -8,17 +8,17 @@ enum LogScenarios {
     static let scenarios: [CheckScenario] = leaders + lives + logs + commits + promises
 
     static let leaders: [CheckScenario] = [
-        .init(1, "two nodes lead a term") {
+        .init(.oneLeaderPerTerm, "two nodes lead a term") {
             var leaders = TermLeaders()
             _ = leaders.recordLeader(Term(3), NodeID(1), "node 1", &$0)
             _ = leaders.recordLeader(Term(3), NodeID(2), "node 2", &$0)
         },
-        .init(1, "a node sends an append of another leader's term") {
+        .init(.oneLeaderPerTerm, "a node sends an append of another leader's term") {
             var leaders = TermLeaders()
             _ = leaders.recordLeader(Term(3), NodeID(1), "node 1", &$0)
             leaders.checkAppendSender(Term(3), NodeID(2), "node 2", &$0)
         },
-        .init(1, "a node sends an append of a term without a leader") {
+        .init(.oneLeaderPerTerm, "a node sends an append of a term without a leader") {
             TermLeaders().checkAppendSender(Term(3), NodeID(2), "node 2", &$0)
         },
         .init(nil, "each term has one leader, which sends its appends") {
@@ -47,7 +47,7 @@ enum LogScenarios {
     }
 
     private static func turn(
-        _ property: Int?, _ what: String, _ change: @escaping @Sendable (inout NodeObservation) -> Void
+        _ property: Property?, _ what: String, _ change: @escaping @Sendable (inout NodeObservation) -> Void
     )
         -> CheckScenario
     {
@@ -59,7 +59,7 @@ enum LogScenarios {
     }
 
     private static func start(
-        _ property: Int?, _ what: String, at index: Term? = Term(5),
+        _ property: Property?, _ what: String, at index: Term? = Term(5),
         _ change: @escaping @Sendable (inout NodeObservation) -> Void
     ) -> CheckScenario {
         .init(property, what) {
@@ -74,16 +74,18 @@ enum LogScenarios {
     }
 
     static let lives: [CheckScenario] = [
-        turn(3, "a term goes back") {
+        turn(.nothingGoesBack, "a term goes back") {
             $0.term = Term(4)
             $0.isLeader = false
         },
-        turn(3, "a vote is taken back") { $0.votedFor = NodeID(2) },
-        turn(3, "a durable term goes back") { $0.durableState = HardState(term: Term(4), votedFor: nil) },
-        turn(3, "commit goes back") { $0.commitIndex = LogIndex(14) },
-        turn(3, "applied goes back") { $0.appliedIndex = LogIndex(13) },
-        turn(3, "a leader cuts its log") { $0.truncationCount = 1 },
-        turn(3, "a leader's log ends sooner") { $0.lastIndex = LogIndex(19) },
+        turn(.nothingGoesBack, "a vote is taken back") { $0.votedFor = NodeID(2) },
+        turn(.nothingGoesBack, "a durable term goes back") {
+            $0.durableState = HardState(term: Term(4), votedFor: nil)
+        },
+        turn(.nothingGoesBack, "commit goes back") { $0.commitIndex = LogIndex(14) },
+        turn(.nothingGoesBack, "applied goes back") { $0.appliedIndex = LogIndex(13) },
+        turn(.nothingGoesBack, "a leader cuts its log") { $0.truncationCount = 1 },
+        turn(.nothingGoesBack, "a leader's log ends sooner") { $0.lastIndex = LogIndex(19) },
         turn(nil, "a leader goes on") {
             $0.lastIndex = LogIndex(25)
             $0.commitIndex = LogIndex(20)
@@ -96,13 +98,15 @@ enum LogScenarios {
             $0.truncationCount = 1
             $0.lastIndex = LogIndex(16)
         },
-        start(3, "a restart forgets the term") {
+        start(.nothingGoesBack, "a restart forgets the term") {
             $0.term = Term(4)
             $0.votedFor = nil
         },
-        start(3, "a restart forgets the vote") { $0.votedFor = nil },
-        start(9, "a restart lacks what was durable", at: nil) { $0.lastIndex = LogIndex(17) },
-        start(9, "a restart has another entry where one was durable", at: Term(4)) { $0.lastIndex = LogIndex(20) },
+        start(.nothingGoesBack, "a restart forgets the vote") { $0.votedFor = nil },
+        start(.recoveryLosesNothing, "a restart lacks what was durable", at: nil) { $0.lastIndex = LogIndex(17) },
+        start(.recoveryLosesNothing, "a restart has another entry where one was durable", at: Term(4)) {
+            $0.lastIndex = LogIndex(20)
+        },
         start(nil, "a restart forgets what was not durable") {
             $0.lastIndex = LogIndex(18)
             $0.commitIndex = LogIndex(3)
@@ -111,32 +115,32 @@ enum LogScenarios {
     ]
 
     static let logs: [CheckScenario] = [
-        .init(4, "two entries have the same term and index") {
+        .init(.logMatching, "two entries have the same term and index") {
             var bench = LogFixture()
             bench.append(0, 1, "a", &$0)
             bench.append(1, 1, "b", &$0)
         },
-        .init(4, "the same entry follows different entries") {
+        .init(.logMatching, "the same entry follows different entries") {
             var bench = LogFixture()
             bench.append(0, 1, "a", &$0)
             bench.append(0, 3, "c", &$0)
             bench.append(1, 2, "b", &$0)
             bench.append(1, 3, "c", &$0)
         },
-        .init(4, "the entries of a term start at two indices") {
+        .init(.logMatching, "the entries of a term start at two indices") {
             var bench = LogFixture()
             bench.append(0, 1, "a", &$0)
             bench.append(0, 2, "b", &$0)
             bench.append(1, 2, "b", &$0)
         },
-        .init(4, "an entry is replaced within its term") {
+        .init(.logMatching, "an entry is replaced within its term") {
             var bench = LogFixture()
             bench.append(0, 1, "a", &$0)
             bench.append(0, 1, "b", &$0)
             bench.cut(0, after: 1)
             bench.append(0, 1, "c", &$0)
         },
-        .init(4, "recovery returns another entry") {
+        .init(.logMatching, "recovery returns another entry") {
             var bench = LogFixture()
             bench.append(0, 1, "a", &$0)
             bench.logs[1] = RaftRecovery(logMemoryBytes: 1 << 20)
@@ -154,13 +158,13 @@ enum LogScenarios {
             bench.append(1, 2, "d", &$0)
             bench.append(0, 2, "d", &$0)
         },
-        .init(12, "log time runs faster than true time") {
+        .init(.noEarlyExpiration, "log time runs faster than true time") {
             var bench = LogFixture()
             bench.append(0, 1, "a", &$0)
             $0.now = 1_000_000_000
             bench.append(0, 1, "b", logTime: 1_020_000_000, &$0)
         },
-        .init(12, "log time runs backward") {
+        .init(.noEarlyExpiration, "log time runs backward") {
             var bench = LogFixture()
             $0.now = 2_000_000_000
             bench.append(0, 1, "a", logTime: 1_000_000_000, &$0)
@@ -189,49 +193,49 @@ enum LogScenarios {
     }
 
     static let commits: [CheckScenario] = [
-        .init(5, "a leader lacks a committed entry") {
+        .init(.leaderCompleteness, "a leader lacks a committed entry") {
             var bench = twoOfThree(&$0)
             bench.append(2, 1, "a", &$0)
             bench.lead(2, 2, &$0)
         },
-        .init(5, "a leader has another entry at a committed index") {
+        .init(.leaderCompleteness, "a leader has another entry at a committed index") {
             var bench = twoOfThree(&$0)
             bench.append(2, 1, "a", &$0)
             bench.append(2, 2, "c", &$0)
             bench.lead(2, 3, &$0)
         },
-        .init(6, "a node applies another entry") {
+        .init(.stateMachineSafety, "a node applies another entry") {
             var bench = twoOfThree(&$0)
             bench.append(2, 1, "a", &$0)
             bench.append(2, 2, "c", &$0)
             bench.apply(0, 2, digest: 7, &$0)
             bench.apply(2, 2, digest: 7, &$0)
         },
-        .init(6, "two nodes derive different states from the same entries") {
+        .init(.stateMachineSafety, "two nodes derive different states from the same entries") {
             var bench = twoOfThree(&$0)
             bench.apply(0, 2, digest: 6, &$0)
             bench.apply(1, 2, digest: 8, &$0)
         },
-        .init(10, "another entry is committed at the same index") {
+        .init(.committedEntriesAreNeverLost, "another entry is committed at the same index") {
             var bench = twoOfThree(&$0)
             bench.append(2, 1, "a", &$0)
             bench.append(2, 2, "c", &$0)
             bench.commit(2, 2, in: 2, &$0)
         },
-        .init(10, "a commit follows another entry at a committed index") {
+        .init(.committedEntriesAreNeverLost, "a commit follows another entry at a committed index") {
             var bench = twoOfThree(&$0)
             bench.append(2, 1, "a", &$0)
             bench.append(2, 2, "c", &$0)
             bench.append(2, 2, "d", &$0)
             bench.commit(2, 3, in: 2, &$0)
         },
-        .init(7, "a leader commits an entry of an earlier term by counting replicas") {
+        .init(.commitsAreDurable, "a leader commits an entry of an earlier term by counting replicas") {
             CommitCheck.checkTerm(LogIndex(4), Term(2), leaderTerm: Term(3), by: "node 1", &$0)
         },
-        .init(7, "a leader commits an entry that it does not have") {
+        .init(.commitsAreDurable, "a leader commits an entry that it does not have") {
             CommitCheck.checkTerm(LogIndex(4), nil, leaderTerm: Term(3), by: "node 1", &$0)
         },
-        .init(7, "two of five disks have a committed entry") {
+        .init(.commitsAreDurable, "two of five disks have a committed entry") {
             CommitCheck.checkQuorum(LogIndex(4), Term(3), holding: 2, of: 5, by: "node 1", &$0)
         },
         .init(nil, "an old leader need not have entries of later terms") {
@@ -251,45 +255,45 @@ enum LogScenarios {
     private static let fives = HardState(term: Term(5), votedFor: NodeID(2))
 
     static let promises: [CheckScenario] = [
-        .init(2, "a node votes twice in a term") {
+        .init(.oneVotePerTerm, "a node votes twice in a term") {
             var promises = DurabilityCheck()
             promises.recordVote(NodeID(1), Term(5), NodeID(2), diskState: fives, nil, "node 1", &$0)
             let other = HardState(term: Term(5), votedFor: NodeID(3))
             promises.recordVote(NodeID(1), Term(5), NodeID(3), diskState: other, nil, "node 1", &$0)
         },
-        .init(8, "a vote is not durable") {
+        .init(.acknowledgedDataIsDurable, "a vote is not durable") {
             var promises = DurabilityCheck()
             let before = HardState(term: Term(4), votedFor: NodeID(2))
             promises.recordVote(NodeID(1), Term(5), NodeID(2), diskState: before, nil, "node 1", &$0)
         },
-        .init(8, "another vote is durable") {
+        .init(.acknowledgedDataIsDurable, "another vote is durable") {
             var promises = DurabilityCheck()
             let other = HardState(term: Term(5), votedFor: nil)
             promises.recordVote(NodeID(1), Term(5), NodeID(2), diskState: other, nil, "node 1", &$0)
         },
-        .init(8, "the disk of a voter is unreadable") {
+        .init(.acknowledgedDataIsDurable, "the disk of a voter is unreadable") {
             var promises = DurabilityCheck()
             promises.recordVote(NodeID(1), Term(5), NodeID(2), diskState: fives, "damaged", "node 1", &$0)
         },
-        .init(8, "an acknowledged entry is not durable") {
+        .init(.acknowledgedDataIsDurable, "an acknowledged entry is not durable") {
             DurabilityCheck.checkAcknowledgement(
                 of: LogIndex(9), Term(4), in: Term(5), Term(5), nil, nil, "node 1", &$0)
         },
-        .init(8, "another entry is durable") {
+        .init(.acknowledgedDataIsDurable, "another entry is durable") {
             DurabilityCheck.checkAcknowledgement(
                 of: LogIndex(9), Term(4), in: Term(5), Term(5), Term(3), nil, "node 1", &$0)
         },
-        .init(8, "the term of an acknowledgement is not durable") {
+        .init(.acknowledgedDataIsDurable, "the term of an acknowledgement is not durable") {
             DurabilityCheck.checkAcknowledgement(
                 of: LogIndex(9), Term(4), in: Term(5), Term(4), Term(4), nil, "node 1", &$0)
         },
-        .init(8, "a client gets an answer that one of three disks has") {
+        .init(.acknowledgedDataIsDurable, "a client gets an answer that one of three disks has") {
             DurabilityCheck.checkReply(at: LogIndex(9), Term(4), 1, of: 3, 2, "node 1", &$0)
         },
-        .init(9, "a node with a wiped directory votes") {
+        .init(.recoveryLosesNothing, "a node with a wiped directory votes") {
             DurabilityCheck.checkWipedNode(.voteResponse(granted: true), in: Term(5), "node 1", &$0)
         },
-        .init(9, "a node with a wiped directory campaigns") {
+        .init(.recoveryLosesNothing, "a node with a wiped directory campaigns") {
             let question = RaftMessage.Body.requestVote(lastIndex: .zero, lastTerm: .zero, transfer: false)
             DurabilityCheck.checkWipedNode(question, in: Term(5), "node 1", &$0)
         },

@@ -85,6 +85,6 @@ final class LostDiskTests: XCTestCase {
             return damage
         }
         world.start(node)
-        XCTAssertEqual(world.violations.map(\.property), [9])
+        XCTAssertEqual(world.violations.map(\.property), [.recoveryLosesNothing])
     }
 }

@@ -42,22 +42,35 @@ final class PropertyTests: XCTestCase {
     /// Properties of histories and memberships have their own tests.
     func testEveryPropertyHasAViolatingScenario() {
         let shown = Set(Self.contradictions.compactMap(\.property))
-        XCTAssertEqual(
-            shown, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20, 23, 24, 25, 31, 33, 34])
+        let expected: Set<Property> = [
+            .oneLeaderPerTerm, .oneVotePerTerm, .nothingGoesBack, .logMatching, .leaderCompleteness,
+            .stateMachineSafety, .commitsAreDurable, .acknowledgedDataIsDurable, .recoveryLosesNothing,
+            .committedEntriesAreNeverLost, .mutualExclusion, .noEarlyExpiration, .tokensIncrease, .fencingWorks,
+            .endedClaimsStayEnded, .abandonedLeasesBecomeFree, .readsAreCurrent, .watchesAreComplete,
+            .requestsTakeEffectOnce, .termsStayStable, .limitsHold, .waitersAreGrantedInOrder, .noEffectWithoutRight,
+            .credentialsAreCurrent, .auditLinesAreEqual,
+        ]
+        XCTAssertEqual(shown, expected)
+    }
+
+    /// Statistics list the properties in the order of their numbers, and the numbers of parts must not overlap them.
+    func testPropertiesAreNumberedInOrder() {
+        XCTAssertEqual(Property.allCases.map(\.rawValue), Array(0..<Property.allCases.count))
+        XCTAssertLessThanOrEqual(Property.allCases.count, Property.Part.equalSnapshots.rawValue)
     }
 
     func testViolationDeterminesTheVerdict() {
-        func verdict(_ property: Int) -> Verdict {
+        func verdict(_ property: Property) -> Verdict {
             Violation(property, detectedAt: 0, event: 0, by: "node 1", fact: "is", conflictingFact: "is not").verdict
         }
-        XCTAssertEqual(verdict(1), .safety)
-        XCTAssertEqual(verdict(12), .safety)
-        XCTAssertEqual(verdict(0), .safety)
-        XCTAssertEqual(verdict(17), .linearizability)
-        XCTAssertEqual(verdict(18), .linearizability)
-        XCTAssertEqual(verdict(16), .liveness)
-        XCTAssertEqual(verdict(22), .liveness)
-        XCTAssertEqual(verdict(23), .liveness)
+        XCTAssertEqual(verdict(.oneLeaderPerTerm), .safety)
+        XCTAssertEqual(verdict(.noEarlyExpiration), .safety)
+        XCTAssertEqual(verdict(.moduleInvariants), .safety)
+        XCTAssertEqual(verdict(.linearizability), .linearizability)
+        XCTAssertEqual(verdict(.readsAreCurrent), .linearizability)
+        XCTAssertEqual(verdict(.abandonedLeasesBecomeFree), .liveness)
+        XCTAssertEqual(verdict(.livenessAfterHealing), .liveness)
+        XCTAssertEqual(verdict(.termsStayStable), .liveness)
     }
 
     func testLeaderWithALowDiskMustNotStay() {
@@ -66,7 +79,7 @@ final class PropertyTests: XCTestCase {
             check.sample(Term(2), catchUpTime: .zero, &findings)
             findings.now = LowDiskCheck.maxLeadTime + 1
             check.sample(Term(laterTerm), catchUpTime: .zero, &findings)
-            XCTAssertEqual(findings.violations.map(\.property), (laterTerm == 2 ? [50] : []))
+            XCTAssertEqual(findings.violations.map(\.property), (laterTerm == 2 ? [.leaderWithLowDiskStepsDown] : []))
         }
     }
 
@@ -74,9 +87,9 @@ final class PropertyTests: XCTestCase {
         var (check, findings) = (TermGrowthCheck(), Findings())
         findings.now = TermGrowthCheck.settlingTime
         for _ in 0..<2 { check.sample(healthySince: nil, newestTerm: Term(1), &findings) }
-        XCTAssertEqual(findings.evaluations[23], 0)
+        XCTAssertEqual(findings.evaluations[Property.termsStayStable.rawValue], 0)
         for _ in 0..<2 { check.sample(healthySince: 0, newestTerm: Term(1), &findings) }
-        XCTAssertEqual(findings.evaluations[23], 1)
+        XCTAssertEqual(findings.evaluations[Property.termsStayStable.rawValue], 1)
     }
 
     /// A claim that ends while a majority is healthy is checked when its deadline passes, if a majority is healthy

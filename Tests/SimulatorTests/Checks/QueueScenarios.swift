@@ -8,7 +8,7 @@ enum QueueScenarios {
     static let scenarios: [CheckScenario] = queues + slots + administrators + exclusion + capacities
 
     static let queues: [CheckScenario] = [
-        .init(25, "a later waiter is granted first") {
+        .init(.waitersAreGrantedInOrder, "a later waiter is granted first") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, &$0)
@@ -16,28 +16,28 @@ enum QueueScenarios {
             bench.release(5, 8, &$0)
             bench.grantQueued(7, 8, 100, &$0)
         },
-        .init(25, "a new client is granted before waiting ones") {
+        .init(.waitersAreGrantedInOrder, "a new client is granted before waiting ones") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, &$0)
             bench.release(5, 8, &$0)
             bench.grant(9, 110, &$0)
         },
-        .init(25, "an expired waiter is granted") {
+        .init(.waitersAreGrantedInOrder, "an expired waiter is granted") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, ttl: 50, &$0)
             bench.release(5, 8, &$0)
             bench.grantQueued(6, 8, 100, &$0)
         },
-        .init(25, "a waiter that gave up is granted") {
+        .init(.waitersAreGrantedInOrder, "a waiter that gave up is granted") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, wait: .upTo(.milliseconds(50)), &$0)
             bench.release(5, 8, &$0)
             bench.grantQueued(6, 8, 100, &$0)
         },
-        .init(13, "one entry grants two claims of a lease") {
+        .init(.tokensIncrease, "one entry grants two claims of a lease") {
             var bench = ClaimFixture()
             bench.grant(4, 0, capacity: 2, &$0)
             bench.grant(5, 0, capacity: 2, &$0)
@@ -48,32 +48,32 @@ enum QueueScenarios {
             bench.grantQueued(6, 8, 100, &$0)
             bench.grantQueued(7, 8, 100, &$0)
         },
-        .init(20, "a request waits twice") {
+        .init(.requestsTakeEffectOnce, "a request waits twice") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, request: 3, &$0)
             bench.queue(7, 20, request: 3, &$0)
         },
-        .init(15, "a waiter is removed without a reason") {
+        .init(.endedClaimsStayEnded, "a waiter is removed without a reason") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, &$0)
             bench.end(6, .cancelled, 7, 20, &$0)
         },
-        .init(12, "a waiter ends too early") {
+        .init(.noEarlyExpiration, "a waiter ends too early") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, ttl: 500, &$0)
             bench.end(6, .expired, 7, 400, &$0)
         },
-        .init(16, "an expired waiter stays in the queue") {
+        .init(.abandonedLeasesBecomeFree, "an expired waiter stays in the queue") {
             var bench = ClaimFixture()
             bench.grant(5, 0, ttl: 60_000, &$0)
             bench.queue(6, 10, ttl: 500, &$0)
             $0.now = 9_000_000_000
             bench.ledger.checkExpirationDelays(healthySince: 0, logTimeAtStart: 0, bounds: .init(), &$0) { _ in 0 }
         },
-        .init(16, "a free lease is not granted to a waiter") {
+        .init(.abandonedLeasesBecomeFree, "a free lease is not granted to a waiter") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, &$0)
@@ -102,17 +102,17 @@ enum QueueScenarios {
     ]
 
     static let slots: [CheckScenario] = [
-        .init(12, "a lease has more holders than slots") {
+        .init(.noEarlyExpiration, "a lease has more holders than slots") {
             var bench = ClaimFixture()
             for index in 5...7 as ClosedRange<UInt64> { bench.grant(index, index, capacity: 2, &$0) }
         },
-        .init(12, "a lease is granted during its lock-delay") {
+        .init(.noEarlyExpiration, "a lease is granted during its lock-delay") {
             var bench = ClaimFixture()
             bench.grant(5, 0, lockDelay: 500, &$0)
             bench.expire(5, 6, 1_000, &$0)
             bench.grant(7, 1_499, &$0)
         },
-        .init(12, "a lease is granted before the end of its lock-delay in true time") {
+        .init(.noEarlyExpiration, "a lease is granted before the end of its lock-delay in true time") {
             var bench = ClaimFixture()
             bench.grant(5, 0, lockDelay: 500, &$0)
             bench.expire(5, 6, 1_000, &$0)
@@ -134,31 +134,31 @@ enum QueueScenarios {
     ]
 
     static let administrators: [CheckScenario] = [
-        .init(12, "a revoked claim ends before its grace period") {
+        .init(.noEarlyExpiration, "a revoked claim ends before its grace period") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.ledger.recordAdministrativeEnd(
                 of: ClaimID(5), .afterGrace(.milliseconds(3_000)), ClaimFixture.entry(6, 100))
             bench.end(5, .revoked, 7, 3_099, &$0)
         },
-        .init(12, "a revoked claim ends before its deadline") {
+        .init(.noEarlyExpiration, "a revoked claim ends before its deadline") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.ledger.recordAdministrativeEnd(of: ClaimID(5), .afterGrace(.zero), ClaimFixture.entry(6, 100))
             bench.end(5, .revoked, 7, 999, &$0)
         },
-        .init(15, "a claim is revoked without a request") {
+        .init(.endedClaimsStayEnded, "a claim is revoked without a request") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.end(5, .revoked, 7, 1_000, &$0)
         },
-        .init(15, "a revoked claim is renewed") {
+        .init(.endedClaimsStayEnded, "a revoked claim is renewed") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.ledger.recordAdministrativeEnd(of: ClaimID(5), .afterGrace(.zero), ClaimFixture.entry(6, 100))
             bench.renew(5, 7, 200, &$0)
         },
-        .init(15, "a claim is transferred without a request") {
+        .init(.endedClaimsStayEnded, "a claim is transferred without a request") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.end(5, .transferred, 6, 100, &$0)
@@ -179,23 +179,23 @@ enum QueueScenarios {
     ]
 
     static let capacities: [CheckScenario] = [
-        .init(12, "a reader joins a writer") {
+        .init(.noEarlyExpiration, "a reader joins a writer") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.grant(6, 10, capacity: Limits.shared, &$0)
         },
-        .init(12, "a writer joins a reader") {
+        .init(.noEarlyExpiration, "a writer joins a reader") {
             var bench = ClaimFixture()
             bench.grant(5, 0, capacity: Limits.shared, &$0)
             bench.grant(6, 10, &$0)
         },
-        .init(12, "a reader is granted during the lock-delay of a writer") {
+        .init(.noEarlyExpiration, "a reader is granted during the lock-delay of a writer") {
             var bench = ClaimFixture()
             bench.grant(5, 0, lockDelay: 5_000, &$0)
             bench.end(5, .expired, 6, 1_000, &$0)
             bench.grant(7, 2_000, capacity: Limits.shared, &$0)
         },
-        .init(25, "a transfer to a reader overtakes a writer") {
+        .init(.waitersAreGrantedInOrder, "a transfer to a reader overtakes a writer") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.queue(6, 10, &$0)
@@ -212,7 +212,7 @@ enum QueueScenarios {
             exclusion.recordGrant("a", FencingToken(7), of: 5, "client 3", until: 200, capacity: Limits.shared, &$0)
             exclusion.recordExtension("a", FencingToken(5), of: 3, "client 1", until: 200, &$0)
         },
-        .init(14, "a read of an earlier tenure is accepted after a write") {
+        .init(.fencingWorks, "a read of an earlier tenure is accepted after a write") {
             var resources = FencedResources()
             resources.write("a", FencingToken(5), tenure: 2, isHeld: true, "client 1", &$0)
             resources.read("a", FencingToken(9), tenure: 1, isHeld: false, "client 2", &$0)
@@ -226,14 +226,14 @@ enum QueueScenarios {
     ]
 
     static let exclusion: [CheckScenario] = [
-        .init(11, "three clients hold a lease with two slots") {
+        .init(.mutualExclusion, "three clients hold a lease with two slots") {
             var exclusion = ExclusionCheck()
             for token in 5...7 as ClosedRange<UInt64> {
                 exclusion.recordGrant(
                     "a", FencingToken(token), of: Int(token), "client \(token)", until: 100, capacity: 2, &$0)
             }
         },
-        .init(11, "a permit of a semaphore is granted beside an exclusive holder") {
+        .init(.mutualExclusion, "a permit of a semaphore is granted beside an exclusive holder") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, capacity: 2, &$0)

@@ -38,7 +38,7 @@ final class RecordWriteCheckTests: XCTestCase {
         assertEmpty(findings.violations)
         XCTAssertEqual(findings.evaluations[Property.Part.recordWriters.rawValue], 1)
         ledger.checkWriter(last, ClaimFixture.makeHeader(3), ClaimFixture.entry(3, 6_000), &findings)
-        XCTAssertEqual(findings.violations.map(\.property), [35])
+        XCTAssertEqual(findings.violations.map(\.property), [.recordsAreFencedAndVersioned])
     }
 
     func testGrantDoesNotExcuseTheWriteOfAnotherWaiter() {
@@ -47,6 +47,6 @@ final class RecordWriteCheckTests: XCTestCase {
         assertEmpty(findings.violations)
         let other = RecordWrite(name: "a", content: [1], claim: .keep(ClaimID(3)))
         ledger.checkWriter(other, ClaimFixture.makeHeader(4), ClaimFixture.entry(4, 6_000), &findings)
-        XCTAssertEqual(findings.violations.map(\.property), [35])
+        XCTAssertEqual(findings.violations.map(\.property), [.recordsAreFencedAndVersioned])
     }
 }

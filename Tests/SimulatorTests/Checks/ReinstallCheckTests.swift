@@ -17,7 +17,7 @@ final class ReinstallCheckTests: XCTestCase {
             world.run(for: .seconds(3))
             for node in world.nodes { node.clock.correctWall() }
             ReinstallCheck.checkAtEnd(of: world)
-            XCTAssertEqual(world.violations.map(\.property), (unplannedSeconds == 0 ? [] : [13]))
+            XCTAssertEqual(world.violations.map(\.property), (unplannedSeconds == 0 ? [] : [.tokensIncrease]))
         }
     }
 }

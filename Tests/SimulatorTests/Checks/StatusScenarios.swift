@@ -40,30 +40,36 @@ extension ClaimScenarios {
                     rule.after.startCount = 4
                 }, &$0)
         },
-        .init(18, "another node answers") { checkStatus({ _, rule in rule.requestedNode = NodeID(3) }, &$0) },
-        .init(18, "a status is older than the request") {
+        .init(.readsAreCurrent, "another node answers") {
+            checkStatus({ _, rule in rule.requestedNode = NodeID(3) }, &$0)
+        },
+        .init(.readsAreCurrent, "a status is older than the request") {
             checkStatus({ status, _ in (status.commit, status.applied) = (LogIndex(7), LogIndex(7)) }, &$0)
         },
-        .init(18, "a status has a term that has not started") {
+        .init(.readsAreCurrent, "a status has a term that has not started") {
             checkStatus({ status, _ in status.term = Term(5) }, &$0)
         },
-        .init(18, "a status has a higher commit index than any node") {
+        .init(.readsAreCurrent, "a status has a higher commit index than any node") {
             checkStatus(
                 { status, rule in
                     status.commit = LogIndex(14)
                     rule.after.startCount = 4
                 }, &$0)
         },
-        .init(18, "a status has a higher applied index than commit index") {
+        .init(.readsAreCurrent, "a status has a higher applied index than commit index") {
             checkStatus({ status, _ in status.applied = LogIndex(12) }, &$0)
         },
-        .init(18, "a follower claims to lead") { checkStatus({ status, _ in status.role = .leader }, &$0) },
-        .init(18, "a status names another node as the leader") {
+        .init(.readsAreCurrent, "a follower claims to lead") {
+            checkStatus({ status, _ in status.role = .leader }, &$0)
+        },
+        .init(.readsAreCurrent, "a status names another node as the leader") {
             checkStatus({ status, _ in status.leader = NodeID(3) }, &$0)
         },
-        .init(18, "a status has the wrong state digest") {
+        .init(.readsAreCurrent, "a status has the wrong state digest") {
             checkStatus({ status, _ in status.digestLow = 8 }, &$0)
         },
-        .init(18, "a status omits a member") { checkStatus({ status, _ in status.members.removeLast() }, &$0) },
+        .init(.readsAreCurrent, "a status omits a member") {
+            checkStatus({ status, _ in status.members.removeLast() }, &$0)
+        },
     ]
 }

@@ -45,32 +45,32 @@ struct WatchFixture {
 /// Valid and invalid sequences of watch events.
 enum WatchScenarios {
     static let scenarios: [CheckScenario] = [
-        .init(19, "an event is missing") {
+        .init(.watchesAreComplete, "an event is missing") {
             var bench = WatchFixture(&$0)
             bench.hear(1, &$0)
             bench.hear(4, &$0)
         },
-        .init(19, "an event is repeated") {
+        .init(.watchesAreComplete, "an event is repeated") {
             var bench = WatchFixture(&$0)
             bench.hear(1, &$0)
             bench.hear(1, &$0)
         },
-        .init(19, "an event of another lease is delivered") {
+        .init(.watchesAreComplete, "an event of another lease is delivered") {
             var bench = WatchFixture(&$0)
             bench.hear(1, &$0)
             bench.hear(2, &$0)
         },
-        .init(19, "a watch skips events") {
+        .init(.watchesAreComplete, "a watch skips events") {
             var bench = WatchFixture(&$0)
             bench.hear(1, &$0)
             bench.come(to: 3, &$0)
         },
-        .init(19, "a watch restarts without notice") {
+        .init(.watchesAreComplete, "a watch restarts without notice") {
             var bench = WatchFixture(&$0)
             bench.hear(1, &$0)
             bench.watcher.begin(after: .end(of: LogIndex(3)), isResync: false, bench.ledger, by: "client 1", &$0)
         },
-        .init(19, "a watch restarts although no events were removed") {
+        .init(.watchesAreComplete, "a watch restarts although no events were removed") {
             var bench = WatchFixture(&$0)
             bench.hear(1, &$0)
             bench.ledger.recordCompaction(through: .end(of: LogIndex(1)))

@@ -22,10 +22,10 @@ final class HTTPChecksTests: XCTestCase {
 
     private static func time(_ seconds: Int) -> UInt64 { UInt64(seconds) * 1_000_000_000 }
 
-    private var properties: [Int] { findings.violations.map(\.property) }
+    private var properties: [Property] { findings.violations.map(\.property) }
 
     func testBeliefsMustNotOverlap() {
-        let cases: [(second: Int, expected: [Int])] = [(19, [11]), (20, [])]
+        let cases: [(second: Int, expected: [Property])] = [(19, [.mutualExclusion]), (20, [])]
         forEachCase(cases) { second, expected in
             findings.now = Self.time(second)
             checks.recordHold(of: lease, by: "two", until: .max, &findings)
@@ -37,13 +37,14 @@ final class HTTPChecksTests: XCTestCase {
         let other = checks.lease(named: "b", promptness: nil)
         checks.checkLoss(of: other, by: "two", "", &findings)
         checks.checkLoss(of: lease, by: "one", "", &findings)
-        XCTAssertEqual(properties, [38])
+        XCTAssertEqual(properties, [.httpClientsKeepTheirLeases])
     }
 
     /// The lease is given up at 12 s, and blocked until 17.1 s.
     func testFreeLeaseMustBeTakenInTime() {
-        let cases: [(hasFault: Bool, second: Int, expected: [Int])] = [
-            (false, 18, []), (false, 19, [39]), (true, 27, []), (true, 28, [39]),
+        let cases: [(hasFault: Bool, second: Int, expected: [Property])] = [
+            (false, 18, []), (false, 19, [.freeLeasesReachHTTPClients]), (true, 27, []),
+            (true, 28, [.freeLeasesReachHTTPClients]),
         ]
         forEachCase(cases) { hasFault, second, expected in
             checks.recordEnd(of: lease, by: "one", at: Self.time(12))

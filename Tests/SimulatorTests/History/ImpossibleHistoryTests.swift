@@ -203,7 +203,7 @@ final class ImpossibleHistoryTests: XCTestCase {
             $0.read(2, 5, of: 1, 40_000, 50_000)
         }
         let violation = try XCTUnwrap(LinearizabilityChecker().check(story.history).violations.first)
-        XCTAssertEqual(violation.property, 18)
+        XCTAssertEqual(violation.property, .readsAreCurrent)
         XCTAssertEqual(violation.process, "client 2")
         XCTAssertEqual(violation.detectedAt, 50_000)
         XCTAssertEqual(

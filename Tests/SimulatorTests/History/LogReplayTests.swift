@@ -9,7 +9,7 @@ import XCTest
 
 /// The checker that uses the log.
 final class LogReplayTests: XCTestCase {
-    private func violated(_ history: History, _ fixture: HistoryFixture) -> [Int] {
+    private func violated(_ history: History, _ fixture: HistoryFixture) -> [Property] {
         LogReplayChecker.check(history, fixture.log).violations.map(\.property)
     }
 
@@ -31,7 +31,7 @@ final class LogReplayTests: XCTestCase {
         let changes = [SettingChange(.endedClaims, 7)]
         fixture.call(1, .changeSettings(changes), Command(header, .settings(changes)), header.request)
         let after = fixture.now
-        func violations(_ asked: UInt64, _ completedAt: UInt64, _ settings: Settings) -> [Int] {
+        func violations(_ asked: UInt64, _ completedAt: UInt64, _ settings: Settings) -> [Property] {
             let read = LogReplayChecker.SettingsRead(
                 client: 1, invokedAt: asked, completedAt: completedAt, settings: settings)
             return LogReplayChecker.check(fixture.history, fixture.log, settings: [read]).violations.map(\.property)
@@ -40,23 +40,23 @@ final class LogReplayTests: XCTestCase {
         XCTAssertEqual(violations(0, after, .initial), [])
         XCTAssertEqual(violations(0, after, changed), [])
         XCTAssertEqual(violations(after, after, changed), [])
-        XCTAssertEqual(violations(0, 1, changed), [18])
-        XCTAssertEqual(violations(after, after, .initial), [18])
+        XCTAssertEqual(violations(0, 1, changed), [.readsAreCurrent])
+        XCTAssertEqual(violations(after, after, .initial), [.readsAreCurrent])
     }
 
     /// What clients learn about rights must have been true between request and response.
     func testObservedRightsMatchTheRules() {
         let fixture = held()
-        func violations(_ fact: LogReplayChecker.RightsObservation.Fact) -> [Int] {
+        func violations(_ fact: LogReplayChecker.RightsObservation.Fact) -> [Property] {
             let observation = LogReplayChecker.RightsObservation(
                 client: 1, invokedAt: 0, completedAt: fixture.now, fact: fact)
             return LogReplayChecker.check(fixture.history, fixture.log, rights: [observation]).violations.map(
                 \.property)
         }
         XCTAssertEqual(violations(.allowed(identity: "admin/a", .hold, name: "a")), [])
-        XCTAssertEqual(violations(.denied(identity: "admin/a", .hold, name: "a")), [17])
+        XCTAssertEqual(violations(.denied(identity: "admin/a", .hold, name: "a")), [.linearizability])
         XCTAssertEqual(violations(.denied(identity: "client/a", .manage, name: "a")), [])
-        XCTAssertEqual(violations(.changed(.block("client/a"), version: 0)), [17])
+        XCTAssertEqual(violations(.changed(.block("client/a"), version: 0)), [.linearizability])
     }
 
     /// Answers about tokens, past tenures and queues must match their entry, which must not be older than the request.
@@ -66,7 +66,7 @@ final class LogReplayTests: XCTestCase {
         let before = fixture.now
         fixture.release(1, ClaimID(2))
         fixture.wait(10)
-        func violations(_ asked: UInt64, _ index: UInt64, _ answer: LeaseQuery.Answer) -> [Int] {
+        func violations(_ asked: UInt64, _ index: UInt64, _ answer: LeaseQuery.Answer) -> [Property] {
             let inquiry = LeaseQuery(
                 client: 2, invokedAt: asked, completedAt: fixture.now, name: "a", index: LogIndex(index), answer: answer
             )
@@ -77,12 +77,12 @@ final class LogReplayTests: XCTestCase {
         let isOver = LeaseQuery.Answer.tokenStatus(.notCurrent(newest: nil), of: token)
         XCTAssertEqual(violations(before, 2, holds), [])
         XCTAssertEqual(violations(before, 3, isOver), [])
-        XCTAssertEqual(violations(before, 3, holds), [18])
-        XCTAssertEqual(violations(before, 2, isOver), [18])
-        XCTAssertEqual(violations(fixture.now, 2, holds), [18], "a deposed leader says so")
+        XCTAssertEqual(violations(before, 3, holds), [.readsAreCurrent])
+        XCTAssertEqual(violations(before, 2, isOver), [.readsAreCurrent])
+        XCTAssertEqual(violations(fixture.now, 2, holds), [.readsAreCurrent], "a deposed leader says so")
         XCTAssertEqual(violations(fixture.now, 3, .queue([])), [])
-        XCTAssertEqual(violations(fixture.now, 3, .history([])), [18])
-        XCTAssertEqual(violations(fixture.now, 4, isOver), [18], "there is no such entry")
+        XCTAssertEqual(violations(fixture.now, 3, .history([])), [.readsAreCurrent])
+        XCTAssertEqual(violations(fixture.now, 4, isOver), [.readsAreCurrent], "there is no such entry")
     }
 
     /// The client core must send what its client requested.
@@ -97,7 +97,7 @@ final class LogReplayTests: XCTestCase {
             // A waiting client may repeat its acquire with the remaining wait time.
             let sent = Acquire(name: "a", holder: "x", ttl: .seconds(1), wait: isWaiting ? .upTo(.seconds(2)) : .none)
             fixture.call(1, .acquire(asked, isManaged: false), Command(header, .acquire(sent)), header.request)
-            XCTAssertEqual(violated(fixture.history, fixture), (isChanged ? [20] : []))
+            XCTAssertEqual(violated(fixture.history, fixture), (isChanged ? [.requestsTakeEffectOnce] : []))
         }
     }
 
@@ -114,7 +114,7 @@ final class LogReplayTests: XCTestCase {
             fixture.wait(1)
             fixture.history.recordCompletion(
                 of: number, .done(.outcome(.acquired(claim: ClaimID(2), status))), validUntil: [0], at: fixture.now)
-            XCTAssertEqual(violated(fixture.history, fixture), (isTrue ? [] : [20]))
+            XCTAssertEqual(violated(fixture.history, fixture), (isTrue ? [] : [.requestsTakeEffectOnce]))
         }
     }
 
@@ -186,14 +186,14 @@ final class LogReplayTests: XCTestCase {
         let other = Outcome.acquired(
             claim: ClaimID(2), .holding(token: FencingToken(9), validFor: .milliseconds(1_000)))
         XCTAssertEqual(violated(fixture.history, fixture), [])
-        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(other)), fixture), [17])
+        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(other)), fixture), [.linearizability])
     }
 
     func testTooLongValidityIsFound() {
         let fixture = held()
         let other = Outcome.acquired(
             claim: ClaimID(2), .holding(token: FencingToken(2), validFor: .milliseconds(1_001)))
-        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(other)), fixture), [17])
+        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(other)), fixture), [.linearizability])
     }
 
     func testWrongHolderInErrorIsFound() {
@@ -205,7 +205,7 @@ final class LogReplayTests: XCTestCase {
         }
         XCTAssertEqual(violated(fixture.history, fixture), [])
         held.token = FencingToken(1)
-        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(.refused(.held(held)))), fixture), [17])
+        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(.refused(.held(held)))), fixture), [.linearizability])
     }
 
     func testWrongReleaseReasonIsFound() {
@@ -213,8 +213,10 @@ final class LogReplayTests: XCTestCase {
         fixture.release(1, ClaimID(2))
         XCTAssertEqual(violated(fixture.history, fixture), [])
         XCTAssertEqual(
-            violated(fixture.lastCall(says: .outcome(.released(claim: ClaimID(2), .expired))), fixture), [15])
-        XCTAssertEqual(violated(fixture.lastCall(says: .outcome(.refused(.claimUnknown))), fixture), [15])
+            violated(fixture.lastCall(says: .outcome(.released(claim: ClaimID(2), .expired))), fixture),
+            [.endedClaimsStayEnded])
+        XCTAssertEqual(
+            violated(fixture.lastCall(says: .outcome(.refused(.claimUnknown))), fixture), [.endedClaimsStayEnded])
     }
 
     /// A blocked waiter ends in the same entry, and displaces the record of the revoked claim.
@@ -245,8 +247,8 @@ final class LogReplayTests: XCTestCase {
         XCTAssertEqual(fixture.lastAnswer, .renewed([.ended(.expired)]))
         XCTAssertEqual(violated(fixture.history, fixture), [])
         let holds = ClaimStatus.holding(token: FencingToken(2), validFor: .milliseconds(1_000))
-        XCTAssertEqual(violated(fixture.lastCall(says: .renewed([holds])), fixture), [15])
-        XCTAssertEqual(violated(fixture.lastCall(says: .renewed([])), fixture), [15])
+        XCTAssertEqual(violated(fixture.lastCall(says: .renewed([holds])), fixture), [.endedClaimsStayEnded])
+        XCTAssertEqual(violated(fixture.lastCall(says: .renewed([])), fixture), [.endedClaimsStayEnded])
     }
 
     func testRenewalWithoutEntryIsFound() {
@@ -257,7 +259,7 @@ final class LogReplayTests: XCTestCase {
         fixture.wait(10)
         let number = fixture.begin(1, .renew(items))
         fixture.history.recordCompletion(of: number, .done(answer), at: fixture.now)
-        XCTAssertEqual(violated(fixture.history, fixture), [15])
+        XCTAssertEqual(violated(fixture.history, fixture), [.endedClaimsStayEnded])
     }
 
     func testWrongReadIsFound() {
@@ -267,17 +269,17 @@ final class LogReplayTests: XCTestCase {
             XCTAssertEqual(violated(fixture.history, fixture), [])
             guard case .lease(var answer) = fixture.lastAnswer else { return }
             answer.lease.holders[0].value = [8]
-            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [18])
+            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [.readsAreCurrent])
             answer.lease.holders = []
-            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [18])
+            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [.readsAreCurrent])
             answer.metadata.index = LogIndex(99)
-            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [18])
+            XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [.readsAreCurrent])
         }
         fixture.list(2, "")
         XCTAssertEqual(violated(fixture.history, fixture), [])
         guard case .page(var page) = fixture.lastAnswer else { return }
         page.page.leases = []
-        XCTAssertEqual(violated(fixture.lastCall(says: .page(page)), fixture), [18])
+        XCTAssertEqual(violated(fixture.lastCall(says: .page(page)), fixture), [.readsAreCurrent])
     }
 
     func testOnlyStaleReadMayReturnOldState() {
@@ -286,7 +288,7 @@ final class LogReplayTests: XCTestCase {
         let free = LeaseResponse(metadata: ReadMetadata(index: LogIndex(1)), lease: fixture.machine.lease(named: "a"))
         fixture.acquire(1, "a")
         fixture.get(2, "a")
-        XCTAssertEqual(violated(fixture.lastCall(says: .lease(free)), fixture), [18])
+        XCTAssertEqual(violated(fixture.lastCall(says: .lease(free)), fixture), [.readsAreCurrent])
         fixture.get(2, "a", stale: true)
         fixture.history = fixture.lastCall(says: .lease(free))
         XCTAssertEqual(violated(fixture.history, fixture), [])
@@ -302,7 +304,7 @@ final class LogReplayTests: XCTestCase {
         fixture.history.recordCompletion(
             of: number, .done(.lease(LeaseResponse(metadata: metadata, lease: fixture.machine.lease(named: "b")))),
             at: completedAt)
-        XCTAssertEqual(violated(fixture.history, fixture), [18])
+        XCTAssertEqual(violated(fixture.history, fixture), [.readsAreCurrent])
     }
 
     /// The client core does not report a grant that is being cancelled. Its own answer instead does not come from the
@@ -322,7 +324,7 @@ final class LogReplayTests: XCTestCase {
             fixture.wait(1)
             let reported = Outcome.acquired(claim: ClaimID(2), .ended(.cancelled))
             fixture.history.recordCompletion(of: number, .done(.outcome(reported)), at: fixture.now)
-            XCTAssertEqual(violated(fixture.history, fixture), (isUndone ? [] : [17]))
+            XCTAssertEqual(violated(fixture.history, fixture), (isUndone ? [] : [.linearizability]))
             // The claim holds until the cancellation arrives.
             fixture.get(2, "a")
             assertEmpty(LinearizabilityChecker().check(fixture.history).violations)
@@ -331,10 +333,10 @@ final class LogReplayTests: XCTestCase {
 
     func testLoggedRequestReportedWithoutEffectIsFound() {
         var fixture = held()
-        XCTAssertEqual(violated(fixture.lastCall(is: .notDone), fixture), [20])
+        XCTAssertEqual(violated(fixture.lastCall(is: .notDone), fixture), [.requestsTakeEffectOnce])
         XCTAssertEqual(violated(fixture.lastCall(is: .unknown), fixture), [])
         fixture.release(1, ClaimID(2))
-        XCTAssertEqual(violated(fixture.lastCall(is: .notDone), fixture), [20])
+        XCTAssertEqual(violated(fixture.lastCall(is: .notDone), fixture), [.requestsTakeEffectOnce])
     }
 
     func testCompletedRequestWithoutEntryIsFound() {
@@ -344,7 +346,7 @@ final class LogReplayTests: XCTestCase {
         let outcome = Outcome.acquired(
             claim: ClaimID(3), .holding(token: FencingToken(3), validFor: .milliseconds(1_000)))
         fixture.history.recordCompletion(of: number, .done(.outcome(outcome)), at: fixture.now)
-        XCTAssertEqual(violated(fixture.history, fixture), [20])
+        XCTAssertEqual(violated(fixture.history, fixture), [.requestsTakeEffectOnce])
     }
 
     func testEffectBeforeItsRequestIsFound() {
@@ -356,21 +358,21 @@ final class LogReplayTests: XCTestCase {
         fixture.wait(1)
         let number = fixture.begin(1, .acquire(acquire, isManaged: false), header.request)
         fixture.history.recordCompletion(of: number, outcome.map { .done(.outcome($0)) } ?? .unknown, at: fixture.now)
-        XCTAssertEqual(Set(violated(fixture.history, fixture)), [20, 17])
+        XCTAssertEqual(Set(violated(fixture.history, fixture)), [.requestsTakeEffectOnce, .linearizability])
     }
 
     func testNotificationWithoutRenewalIsFound() {
         var fixture = held()
         fixture.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
-        func violatedProperties(_ change: LeaseNotification.Event) -> [Int] {
+        func violatedProperties(_ change: LeaseNotification.Event) -> [Property] {
             var history = fixture.history
             history.record(
                 LeaseNotification(client: 1, receivedAt: fixture.now, name: "a", token: FencingToken(2), event: change))
             return violated(history, fixture)
         }
         XCTAssertEqual(violatedProperties(.held(until: fixture.now + 5)), [])
-        XCTAssertEqual(violatedProperties(.ended(.expired)), [15])
-        XCTAssertEqual(violatedProperties(.unknown), [15])
+        XCTAssertEqual(violatedProperties(.ended(.expired)), [.endedClaimsStayEnded])
+        XCTAssertEqual(violatedProperties(.unknown), [.endedClaimsStayEnded])
     }
 
     func testDifferentNodeStateIsFound() {
@@ -380,7 +382,7 @@ final class LogReplayTests: XCTestCase {
         page.leases[1].holders[0].ttl = .seconds(9)
         let result = LogReplayChecker.check(
             fixture.history, fixture.log, nodeLeases: [LogReplayChecker.NodeLeases(label: "node 3", page: page)])
-        XCTAssertEqual(result.violations.map(\.property), [17])
+        XCTAssertEqual(result.violations.map(\.property), [.linearizability])
         XCTAssertEqual(result.violations.first?.process, "node 3")
     }
 

@@ -40,7 +40,8 @@ struct BackupCheck {
             case .journal(.notInitialized), .nothingCommitted: break
             default:
                 world.violate(
-                    9, by: node.label, "cannot create a backup of its disk: \(error)", "the disk is not damaged")
+                    .recoveryLosesNothing, by: node.label, "cannot create a backup of its disk: \(error)",
+                    "the disk is not damaged")
             }
             return nil
         }
@@ -58,7 +59,8 @@ struct BackupCheck {
         let ledger = world.checks.commitLedger
         guard header.lastIndex <= last, ledger.term(at: header.lastIndex) == header.lastTerm else {
             return world.violate(
-                4, by: label, "created a backup that ends with entry \(header.lastIndex) of term \(header.lastTerm)",
+                .logMatching, by: label,
+                "created a backup that ends with entry \(header.lastIndex) of term \(header.lastTerm)",
                 "the cluster has committed \(last), and that entry has term "
                     + "\(ledger.term(at: header.lastIndex) ?? .zero)"
             )
@@ -66,19 +68,21 @@ struct BackupCheck {
         let digest = ClaimLedger.digest64(backup.machine.digest) | 1
         if let known = ledger.digest(at: header.lastIndex), known != digest {
             return world.violate(
-                6, by: label, "created a backup of entry \(header.lastIndex) with digest \(digest)",
+                .stateMachineSafety, by: label, "created a backup of entry \(header.lastIndex) with digest \(digest)",
                 "another backup of that entry has digest \(known)")
         }
         world.findings.countEvaluation(of: .tokensAfterRestore)
         guard firstRestoration.firstIndex > last else {
             return world.violate(
-                13, by: label, "a cluster restored from its backup starts at \(firstRestoration.firstIndex)",
+                .tokensIncrease, by: label,
+                "a cluster restored from its backup starts at \(firstRestoration.firstIndex)",
                 "the old cluster has reached \(last)")
         }
         // A cluster that begins ahead of the clock is above one that is installed or restored after it.
         if world.hasCorrectWallClocks, !clock.isUnset, firstRestoration.firstIndex > LogIndex(ticksAt: clock).next {
             return world.violate(
-                13, by: label, "a cluster restored from its backup starts at \(firstRestoration.firstIndex)",
+                .tokensIncrease, by: label,
+                "a cluster restored from its backup starts at \(firstRestoration.firstIndex)",
                 "the clock has only reached \(LogIndex(ticksAt: clock))")
         }
         checkQuarantineProposal(world)
@@ -86,7 +90,7 @@ struct BackupCheck {
         guard let second = Self.restore(backup, at: later, label, world) else { return }
         guard second.firstIndex.rawValue >= firstRestoration.firstIndex.rawValue + 1 << 20 else {
             return world.violate(
-                13, by: label, "a second restoration one second later starts at \(second.firstIndex)",
+                .tokensIncrease, by: label, "a second restoration one second later starts at \(second.firstIndex)",
                 "the first one starts at \(firstRestoration.firstIndex)")
         }
         checkRestoredCluster(second, world)
@@ -103,7 +107,7 @@ struct BackupCheck {
                 max(tracked.ttl, tracked.fullTTL) + tracked.lockDelay > UInt64(proposal.rawValue)
             else { continue }
             world.violate(
-                11, by: label, "its backup proposes a quarantine of \(proposal)",
+                .mutualExclusion, by: label, "its backup proposes a quarantine of \(proposal)",
                 "the client of claim \(tracked.claim) of \(name) may rely on it for \(seconds(tracked.ttl))")
         }
     }
@@ -119,9 +123,13 @@ struct BackupCheck {
             try unsafe reader.feed(bytes.span.bytes)
             let (read, _) = try reader.finish()
             if read.machine.digest != backup.machine.digest || read.header != backup.header {
-                world.violate(6, by: label, "a backup changed when it was read again", "\(backup.header)")
+                world.violate(
+                    .stateMachineSafety, by: label, "a backup changed when it was read again", "\(backup.header)")
             }
-        } catch { world.violate(9, by: label, "cannot read its new backup: \(error)", "the backup is not damaged") }
+        } catch {
+            world.violate(
+                .recoveryLosesNothing, by: label, "cannot read its new backup: \(error)", "the backup is not damaged")
+        }
     }
 
     private static func restore(_ backup: Backup, at clock: WallTime, _ label: String, _ world: World) -> Restoration? {
@@ -132,7 +140,8 @@ struct BackupCheck {
         } catch {
             // A wall clock may have jumped to the end of the indices.
             if error == .exhausted, LogIndex(ticksAt: clock).next >= .maxFirst { return nil }
-            world.violate(9, by: label, "cannot restore its backup: \(error)", "its clock is correct")
+            world.violate(
+                .recoveryLosesNothing, by: label, "cannot restore its backup: \(error)", "its clock is correct")
             return nil
         }
     }
@@ -158,18 +167,20 @@ struct BackupCheck {
                 running, disk: &disk, seed: 1,
                 now: TimeReading(monotonic: MonotonicTime(1_000_000_000), wall: clock))
             for broken in replica.machine.violations() {
-                world.violate(6, by: "a cluster restored from \(label)", broken, "")
+                world.violate(.stateMachineSafety, by: "a cluster restored from \(label)", broken, "")
             }
             // Waiters are not restored; they have to ask again.
             let before = backup.machine.claimCount - backup.machine.waiterCount
             let after = replica.machine.claimCount
             if before != after {
                 world.violate(
-                    6, by: "a cluster restored from \(label)", "has \(after) claims", "the backup has \(before)")
+                    .stateMachineSafety, by: "a cluster restored from \(label)", "has \(after) claims",
+                    "the backup has \(before)")
             }
         } catch {
             world.violate(
-                9, by: "a cluster restored from \(label)", "does not start: \(error)", "the disk is not damaged")
+                .recoveryLosesNothing, by: "a cluster restored from \(label)", "does not start: \(error)",
+                "the disk is not damaged")
         }
     }
 }

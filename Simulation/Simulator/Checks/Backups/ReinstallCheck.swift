@@ -18,7 +18,7 @@ enum ReinstallCheck {
         world.findings.countEvaluation(of: .tokensAfterReinstall)
         guard first <= world.checks.committedIndex else { return }
         world.violate(
-            13, by: "a reinstalled cluster", "starts at \(first)",
+            .tokensIncrease, by: "a reinstalled cluster", "starts at \(first)",
             "the old cluster has reached \(world.checks.committedIndex)")
     }
 }

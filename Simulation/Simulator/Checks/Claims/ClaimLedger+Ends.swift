@@ -52,13 +52,13 @@ extension ClaimLedger {
             guard let (lease, claimIndex) = found, let tracked, tracked.endsAt > entry.logTime else {
                 let end = tracked.map { "it expired at \(seconds($0.endsAt)) of log time, and now it is " }
                 return findings.add(
-                    15, by: entry.label, "renews claim \(item.claimID)",
+                    .endedClaimsStayEnded, by: entry.label, "renews claim \(item.claimID)",
                     end.map { $0 + seconds(entry.logTime) } ?? "that claim has ended or never existed")
             }
-            findings.countEvaluation(of: 15)
+            findings.countEvaluation(of: .endedClaimsStayEnded)
             guard isNamed else {
                 return findings.add(
-                    15, by: entry.label, "renews claim \(item.claimID) of \(item.name)",
+                    .endedClaimsStayEnded, by: entry.label, "renews claim \(item.claimID) of \(item.name)",
                     "that claim belongs to \(leases[lease].name)")
             }
             if case .ending = status {
@@ -66,11 +66,13 @@ extension ClaimLedger {
                     !rights.deniesHolding(leases[lease].name, by: tracked.identity)
                 else { return }
                 return findings.add(
-                    15, by: entry.label, "refuses to renew claim \(item.claimID)", "no administrator has ended it")
+                    .endedClaimsStayEnded, by: entry.label, "refuses to renew claim \(item.claimID)",
+                    "no administrator has ended it")
             }
             guard !tracked.isRevoked else {
                 return findings.add(
-                    15, by: entry.label, "renews claim \(item.claimID)", "an administrator has set its end")
+                    .endedClaimsStayEnded, by: entry.label, "renews claim \(item.claimID)",
+                    "an administrator has set its end")
             }
             checkOwner(of: tracked, item.identity, entry, "renews", &findings)
             if rights.deniesHolding(leases[lease].name, by: tracked.identity) {
@@ -89,7 +91,7 @@ extension ClaimLedger {
             // A later entry records the expiration.
             if case .ended = status, tracked.endsAt <= entry.logTime { return }
             findings.add(
-                15, by: entry.label, "refuses to renew claim \(item.claimID)",
+                .endedClaimsStayEnded, by: entry.label, "refuses to renew claim \(item.claimID)",
                 "it is valid until \(seconds(tracked.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
     }
@@ -98,7 +100,8 @@ extension ClaimLedger {
         _ claim: ClaimID, _ reason: EndReason, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
     ) {
         guard let (lease, claimIndex) = locate(claim) else {
-            return findings.add(15, by: entry.label, "ends claim \(claim)", "it ended before or never existed")
+            return findings.add(
+                .endedClaimsStayEnded, by: entry.label, "ends claim \(claim)", "it ended before or never existed")
         }
         leaseIndexByClaim[claim.rawValue] = nil
         let tracked = leases[lease].claims.remove(at: claimIndex)
@@ -118,14 +121,16 @@ extension ClaimLedger {
             }
             if case .complete(let completed) = command?.operation, completed.id == claim { return }
             findings.add(
-                15, by: entry.label, "ends claim \(claim) as released", "the command does not release that claim")
+                .endedClaimsStayEnded, by: entry.label, "ends claim \(claim) as released",
+                "the command does not release that claim")
         case .cancelled:
             if case .cancel(let cancel) = command?.operation, cancel.target == tracked.request { return }
             if tracked.isWaiting, tracked.waitsUntil <= entry.logTime { return }
             if case .complete = command?.operation, endedRuns.mayComplete(tracked) { return }
             if endedRuns.mayExhaustAttempts(of: tracked, on: name) { return }
             findings.add(
-                15, by: entry.label, "ends claim \(claim) as cancelled", "the command does not cancel that acquire")
+                .endedClaimsStayEnded, by: entry.label, "ends claim \(claim) as cancelled",
+                "the command does not cancel that acquire")
         case .revoked:
             if case .forceEnd(let forcedEnd) = command?.operation, forcedEnd.claim.id == claim,
                 tracked.isWaiting || forcedEnd.mode == .now
@@ -140,7 +145,8 @@ extension ClaimLedger {
             if tracked.isWaiting, credentials[tracked.credential]?.revocation != nil { return }
             guard tracked.isRevoked else {
                 return findings.add(
-                    15, by: entry.label, "ends claim \(claim) as \(reason)", "no administrator requested that")
+                    .endedClaimsStayEnded, by: entry.label, "ends claim \(claim) as \(reason)",
+                    "no administrator requested that")
             }
             checkExpiration(tracked, entry, &findings)
         case .transferred:
@@ -149,7 +155,9 @@ extension ClaimLedger {
             {
                 return checkRight(of: header.identity, .hold, name, entry, "transfers claim \(claim)", &findings)
             }
-            findings.add(15, by: entry.label, "ends claim \(claim) as transferred", "its holder did not request that")
+            findings.add(
+                .endedClaimsStayEnded, by: entry.label, "ends claim \(claim) as transferred",
+                "its holder did not request that")
         case .restored: break
         }
     }
@@ -171,17 +179,17 @@ extension ClaimLedger {
         let name = leases[tracked.leaseIndex].name
         if entry.logTime < tracked.endsAt {
             findings.add(
-                12, by: entry.label,
+                .noEarlyExpiration, by: entry.label,
                 "ends claim \(tracked.claim) of \(name) at \(seconds(entry.logTime)) of log time",
                 "its deadline is \(seconds(tracked.endsAt))")
         }
         guard clocksWrongUntil == 0 || tracked.renewedAt > clocksWrongUntil else { return }
         let end = tracked.earliestEnd(drift: Self.maxDriftPPM)
-        findings.countEvaluation(of: 12)
+        findings.countEvaluation(of: .noEarlyExpiration)
         guard entry.stampedAt < end else { return }
         let lifetime = tracked.endsAt - min(tracked.endsAt, tracked.renewedAtLogTime)
         findings.add(
-            12, by: entry.label,
+            .noEarlyExpiration, by: entry.label,
             "ends claim \(tracked.claim) of \(name) with an entry stamped \(seconds(entry.stampedAt))",
             "it is valid from \(seconds(tracked.renewedAt)) for \(seconds(lifetime)), so at least until \(seconds(end))"
         )

@@ -25,7 +25,7 @@ extension ClaimLedger {
         healthyPeriod = time
         let open = pendingDeadlines.count
         pendingDeadlines.removeAll { $0 < findings.now }
-        if pendingDeadlines.count < open { findings.countEvaluation(of: 16) }
+        if pendingDeadlines.count < open { findings.countEvaluation(of: .abandonedLeasesBecomeFree) }
         checkedExpirations += UInt64(open - pendingDeadlines.count)
         for leaseIndex in leases.indices {
             for tracked in leases[leaseIndex].claims {
@@ -35,7 +35,7 @@ extension ClaimLedger {
                 let due = limit + changes * bounds.leaderChangeAllowance
                 guard findings.now > due else { continue }
                 findings.add(
-                    16, by: "claim \(tracked.claim)",
+                    .abandonedLeasesBecomeFree, by: "claim \(tracked.claim)",
                     "still \(tracked.isWaiting ? "waits for" : "holds") \(leases[leaseIndex].name)",
                     "it was last renewed at \(seconds(tracked.renewedAt)) with a TTL of "
                         + "\(seconds(tracked.ttl)), and a majority is "
@@ -67,7 +67,7 @@ extension ClaimLedger {
         let due = limit + leaderChanges(start) * bounds.leaderChangeAllowance
         guard findings.now > due else { return }
         findings.add(
-            16, by: "claim \(waiting.claim)", "still waits for \(lease.name)",
+            .abandonedLeasesBecomeFree, by: "claim \(waiting.claim)", "still waits for \(lease.name)",
             "the capacities allow more than \(taken.count) taken slots since \(seconds(openSince)), so it had to be "
                 + "granted by \(seconds(due))"
         )

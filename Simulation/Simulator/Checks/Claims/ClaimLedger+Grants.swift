@@ -55,14 +55,16 @@ extension ClaimLedger {
         _ token: FencingToken, of name: String, _ highest: FencingToken, _ entry: StampedEntry,
         _ findings: inout Findings
     ) {
-        if highest.rawValue > 0 { findings.countEvaluation(of: 13) }
+        if highest.rawValue > 0 { findings.countEvaluation(of: .tokensIncrease) }
         if token <= highest {
             findings.add(
-                13, by: entry.label, "grants \(name) with token \(token)", "token \(highest) was granted before")
+                .tokensIncrease, by: entry.label, "grants \(name) with token \(token)",
+                "token \(highest) was granted before")
         }
         if token.rawValue != entry.index.rawValue {
             findings.add(
-                13, by: entry.label, "grants \(name) with token \(token)", "the token must be the index of the entry")
+                .tokensIncrease, by: entry.label, "grants \(name) with token \(token)",
+                "the token must be the index of the entry")
         }
     }
 
@@ -74,7 +76,8 @@ extension ClaimLedger {
         let action = isQueued ? "queues" : "grants"
         guard let (header, acquire, session) = acquire(in: command) else {
             findings.add(
-                15, by: entry.label, "\(action) \(name) to claim \(claim)", "the command does not acquire a lease")
+                .endedClaimsStayEnded, by: entry.label, "\(action) \(name) to claim \(claim)",
+                "the command does not acquire a lease")
             return nil
         }
         checkRight(toAcquire: acquire, as: header.identity, entry, &findings)
@@ -82,12 +85,12 @@ extension ClaimLedger {
         // cluster recognizes only for the retention time.
         let repeatsIDs = header.request.sequence >= .keyed || header.identity == Intruder.identity
         let owned = ReferenceModel.OwnedRequest(request: header.request, identity: header.identity)
-        findings.countEvaluation(of: 20)
+        findings.countEvaluation(of: .requestsTakeEffectOnce)
         if let servedAt = servedRequests.updateValue(entry.logTime, forKey: owned),
             !repeatsIDs || servedAt >= retentionStart
         {
             findings.add(
-                20, by: entry.label, "\(action) \(name) for request \(header.request)",
+                .requestsTakeEffectOnce, by: entry.label, "\(action) \(name) for request \(header.request)",
                 "that request has a claim already")
         }
         func length(_ time: Nanoseconds) -> UInt64 { UInt64(max(0, time.rawValue)) }
@@ -115,7 +118,7 @@ extension ClaimLedger {
         let what = "grants \(lease.name) to claim \(tracked.claim)"
         if tracked.endsAt <= entry.logTime {
             findings.add(
-                25, by: entry.label, what,
+                .waitersAreGrantedInOrder, by: entry.label, what,
                 "it expired at \(seconds(tracked.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
         var isTransfer = false
@@ -124,10 +127,11 @@ extension ClaimLedger {
             $0.isWaiting && $0.claim < tracked.claim && $0.endsAt > entry.logTime
                 && (!isTransfer || $0.capacity < tracked.capacity)
         }
-        if lease.claims.count(where: \.isWaiting) > 1 { findings.countEvaluation(of: 25) }
+        if lease.claims.count(where: \.isWaiting) > 1 { findings.countEvaluation(of: .waitersAreGrantedInOrder) }
         guard let first, tracked.capacity != Limits.unlimited else { return }
         findings.add(
-            25, by: entry.label, what, "claim \(first.claim) is waiting for it since \(seconds(first.renewedAt))")
+            .waitersAreGrantedInOrder, by: entry.label, what,
+            "claim \(first.claim) is waiting for it since \(seconds(first.renewedAt))")
     }
 
     /// No claim holds beside more claims than its capacity allows. A slot stays occupied, with the capacity of its last
@@ -142,7 +146,7 @@ extension ClaimLedger {
                 continue
             }
             findings.add(
-                12, by: entry.label, what + " with an entry stamped \(seconds(entry.stampedAt))",
+                .noEarlyExpiration, by: entry.label, what + " with an entry stamped \(seconds(entry.stampedAt))",
                 "the lock-delay of claim \(slot.claim) lasts at least until \(seconds(slot.earliestEnd))")
         }
         leases[leasePosition].delayedSlots.removeAll { $0.until <= entry.logTime }
@@ -154,6 +158,7 @@ extension ClaimLedger {
             holders.last.map { "claim \($0.claim) has not ended and is valid until \(seconds($0.deadline))" }
             ?? taken.last.map { "the lock-delay of claim \($0.claim) lasts until \(seconds($0.until))" }
             ?? "there is none"
-        findings.add(12, by: entry.label, what, "\(other) of log time, and the smallest capacity is \(capacity)")
+        findings.add(
+            .noEarlyExpiration, by: entry.label, what, "\(other) of log time, and the smallest capacity is \(capacity)")
     }
 }

@@ -11,9 +11,11 @@ extension ClaimLedger {
         let version = recordVersions[write.name] ?? 0
         // An expiration in the same entry may have deleted a key.
         let mayBeDeleted = write.version == 0 && write.name.hasPrefix("consul/") && output.events.count > 1
-        findings.countEvaluation(of: 35)
+        findings.countEvaluation(of: .recordsAreFencedAndVersioned)
         if let expected = write.version, expected != version, !mayBeDeleted {
-            findings.add(35, by: entry.label, "\(action) as version \(expected)", "it has version \(version)")
+            findings.add(
+                .recordsAreFencedAndVersioned, by: entry.label, "\(action) as version \(expected)",
+                "it has version \(version)")
         }
     }
 
@@ -34,7 +36,11 @@ extension ClaimLedger {
             guard let (lease, claimIndex) = locate(named.id), leases[lease].name == named.name,
                 case let claim = leases[lease].claims[claimIndex], claim.deadline > entry.logTime,
                 !claim.isWaiting
-            else { return findings.add(35, by: entry.label, "\(action) for claim \(named.id)", "it is not a holder") }
+            else {
+                return findings.add(
+                    .recordsAreFencedAndVersioned, by: entry.label, "\(action) for claim \(named.id)",
+                    "it is not a holder")
+            }
             return checkOwner(of: claim, header.identity, entry, "\(action) for", &findings)
         }
         guard !write.name.hasPrefix("k8s/"), !write.name.hasPrefix("consul/"),
@@ -42,7 +48,9 @@ extension ClaimLedger {
                 !$0.isWaiting && $0.deadline > entry.logTime && $0.claim.rawValue != entry.index.rawValue
             })
         else { return }
-        findings.add(35, by: entry.label, "\(action) without a claim", "claim \(holder.claim) holds the lease")
+        findings.add(
+            .recordsAreFencedAndVersioned, by: entry.label, "\(action) without a claim",
+            "claim \(holder.claim) holds the lease")
     }
 
     /// Records how a write has extended claims.
@@ -81,14 +89,15 @@ extension ClaimLedger {
             guard case .ended = event.kind, let keys = keysBySession.removeValue(forKey: event.claimID) else {
                 continue
             }
-            findings.countEvaluation(of: 36)
+            findings.countEvaluation(of: .keysEndWithTheirSession)
             for key in keys {
                 guard let (lease, claimIndex) = locate(key), !leases[lease].claims[claimIndex].isRevoked
                 else {
                     continue
                 }
                 findings.add(
-                    36, by: entry.label, "ends session \(event.claimID)", "it still holds \(leases[lease].name)")
+                    .keysEndWithTheirSession, by: entry.label, "ends session \(event.claimID)",
+                    "it still holds \(leases[lease].name)")
             }
         }
     }

@@ -9,10 +9,10 @@ extension ClaimLedger {
         _ action: @autoclosure () -> String,
         _ findings: inout Findings
     ) {
-        if identity != nil, rights.version > 0 { findings.countEvaluation(of: 31) }
+        if identity != nil, rights.version > 0 { findings.countEvaluation(of: .noEffectWithoutRight) }
         guard let identity, !rights.allows(identity, right, name) else { return }
         findings.add(
-            31, by: entry.label, "\(action()) for '\(identity)'",
+            .noEffectWithoutRight, by: entry.label, "\(action()) for '\(identity)'",
             "the rules of version \(rights.version) do not allow it to \(right.name) '\(name)'")
     }
 
@@ -43,7 +43,8 @@ extension ClaimLedger {
         guard changed != rights else { return }
         if !header.identity.hasPrefix("admin/") || rights.blocked.contains(header.identity) {
             findings.add(
-                31, by: entry.label, "changes the rights for '\(header.identity)'", "only administrators may do that")
+                .noEffectWithoutRight, by: entry.label, "changes the rights for '\(header.identity)'",
+                "only administrators may do that")
         }
         rights = changed
     }

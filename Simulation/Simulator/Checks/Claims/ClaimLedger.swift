@@ -159,8 +159,12 @@ final class ClaimLedger {
         let command = try? Command(decoding: payload)
         var isOwn = command?.header.identity == name
         if case .renew(let items) = command?.operation { isOwn = items.contains { $0.identity == name } }
-        findings.countEvaluation(of: 42)
-        if isOwn { findings.add(42, by: entry.label, "has a command of \(name)", "it has never had a right") }
+        findings.countEvaluation(of: .powerlessIdentitiesCauseNoEntry)
+        if isOwn {
+            findings.add(
+                .powerlessIdentitiesCauseNoEntry, by: entry.label, "has a command of \(name)",
+                "it has never had a right")
+        }
     }
 
     /// Applies an entry that was committed for the first time on any node.
@@ -178,11 +182,11 @@ final class ClaimLedger {
         retentionStart = max(retentionStart, logTime - min(logTime, machine.settings.retention.rawValue.magnitude))
         let work = WorkCheck(before: machine, header.kind == .command ? payload : RawSpan(), at: header.logTime)
         defer {
-            if !isIncomplete { findings.countEvaluation(of: 41) }
+            if !isIncomplete { findings.countEvaluation(of: .entriesCostNoMoreThanEstimated) }
             if !isIncomplete, let bound = work.exceededBound(after: machine, output) {
                 let command = (try? Command(decoding: payload)).map { "\($0)" } ?? "no command"
                 findings.add(
-                    41, by: entry.label, "costs \(machine.workOfLastEntry) ns",
+                    .entriesCostNoMoreThanEstimated, by: entry.label, "costs \(machine.workOfLastEntry) ns",
                     "the estimate is \(bound) ns for \(command)")
             }
         }
@@ -228,16 +232,17 @@ final class ClaimLedger {
         if case .renew(let items) = command.operation {
             for item in items where item.claimID == Intruder.forgedClaim && item.identity != Intruder.identity {
                 findings.add(
-                    29, by: entry.label, "renews a claim for '\(item.identity)'", "\(Intruder.identity) has sent it")
+                    .identitiesAreSeparate, by: entry.label, "renews a claim for '\(item.identity)'",
+                    "\(Intruder.identity) has sent it")
             }
             return
         }
         let header = command.header
         credentials.checkCommand(of: header, entry, &findings)
-        if header.request.instance == Intruder.instance { findings.countEvaluation(of: 29) }
+        if header.request.instance == Intruder.instance { findings.countEvaluation(of: .identitiesAreSeparate) }
         guard header.request.instance == Intruder.instance, header.identity != Intruder.identity else { return }
         findings.add(
-            29, by: entry.label,
+            .identitiesAreSeparate, by: entry.label,
             "contains a command of \(header.identity.isEmpty ? "an anonymous client" : header.identity)",
             "\(Intruder.identity) has sent it")
     }
@@ -292,7 +297,7 @@ final class ClaimLedger {
     ) {
         guard let identity, identity != tracked.identity else { return }
         findings.add(
-            29, by: entry.label, "\(action) claim \(tracked.claim) of '\(tracked.identity)'",
+            .identitiesAreSeparate, by: entry.label, "\(action) claim \(tracked.claim) of '\(tracked.identity)'",
             "the command belongs to '\(identity)'")
     }
 

@@ -51,7 +51,7 @@ struct CredentialLedger {
         let instance = header.request.instance
         guard instance != CredentialClient.instance(for: nil) else {
             return findings.add(
-                33, by: entry.label, "contains a command of a client with an unknown credential",
+                .credentialsAreCurrent, by: entry.label, "contains a command of a client with an unknown credential",
                 "there has never been such a credential")
         }
         guard let credential = entries.first(where: { CredentialClient.instance(for: $0.id) == instance }) else {
@@ -61,7 +61,7 @@ struct CredentialLedger {
         // Before that time, the leader may have created the entry without having applied the revocation.
         guard let revocation = credential.revocation, entry.stampedAt > revocation.time else { return }
         findings.add(
-            33, by: entry.label, "contains a command of a client with credential \(credential.id)",
+            .credentialsAreCurrent, by: entry.label, "contains a command of a client with credential \(credential.id)",
             "entry \(revocation.index) has revoked that credential, and was committed before")
     }
 
@@ -79,13 +79,14 @@ struct CredentialLedger {
         if let credential, credential.validUntil < wall { return }
         if let credential, credential.revocation == nil {
             return findings.add(
-                33, by: node, "says that credential \(credential.id) is invalid", "it was never revoked")
+                .credentialsAreCurrent, by: node, "says that credential \(credential.id) is invalid",
+                "it was never revoked")
         }
         let needed = credential?.revocation?.index ?? committed
-        if applied != nil { findings.countEvaluation(of: 33) }
+        if applied != nil { findings.countEvaluation(of: .credentialsAreCurrent) }
         guard let applied, applied < needed else { return }
         findings.add(
-            33, by: node, "says that a credential is invalid, and has applied entry \(applied)",
+            .credentialsAreCurrent, by: node, "says that a credential is invalid, and has applied entry \(applied)",
             "entry \(needed) was committed before, and could have created the credential")
     }
 }

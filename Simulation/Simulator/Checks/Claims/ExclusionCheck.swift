@@ -67,7 +67,8 @@ struct ExclusionCheck {
         // Holders of a shared lease may learn of their grants in any order.
         if capacity == 1, token <= highestTokens[position], isReliable(holding, position) {
             findings.add(
-                13, by: label, "got token \(token) of \(name)", "token \(highestTokens[position]) was granted before")
+                .tokensIncrease, by: label, "got token \(token) of \(name)",
+                "token \(highestTokens[position]) was granted before")
         }
         highestTokens[position] = max(highestTokens[position], token)
         holdings[position].removeAll { $0.until <= now }
@@ -111,7 +112,7 @@ struct ExclusionCheck {
         let trusted = older.filter { isReliable($0, position) }
         let capacity = trusted.reduce(newest.capacity) { min($0, $1.capacity) }
         guard capacity != .max else { return }
-        if isReliable(holding, position) { findings.countEvaluation(of: 11) }
+        if isReliable(holding, position) { findings.countEvaluation(of: .mutualExclusion) }
         if older.count == trusted.count { maxConcurrentHolders = max(maxConcurrentHolders, trusted.count + 1) }
         guard older.count >= Int(older.reduce(capacity) { min($0, $1.capacity) }) else { return }
         guard trusted.count >= Int(capacity) else {
@@ -120,7 +121,7 @@ struct ExclusionCheck {
         }
         let other = unexpired.last { $0.token != holding.token } ?? holding
         findings.add(
-            11, by: holding.label, what(),
+            .mutualExclusion, by: holding.label, what(),
             "\(other.label) holds it with token \(other.token) until \(seconds(other.until))"
                 + (capacity == 1 ? "" : ", \(unexpired.count) clients in all, and the smallest capacity is \(capacity)")
         )
@@ -153,7 +154,7 @@ struct ExclusionCheck {
             clockTrust.isReliable(process, confirmedAt: holding?.confirmedAt ?? 0)
         else { return }
         findings.add(
-            12, by: label, "learned that \(name) with token \(token) has ended",
+            .noEarlyExpiration, by: label, "learned that \(name) with token \(token) has ended",
             "it may rely on it until \(holding.map { seconds($0.until) } ?? "later")")
     }
 }

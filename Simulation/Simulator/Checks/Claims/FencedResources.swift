@@ -61,15 +61,15 @@ struct FencedResources {
             rejectedWrites += 1
             guard isHeld else { return }
             return findings.add(
-                14, by: label, "holds \(name) with token \(token), but its write was rejected",
+                .fencingWorks, by: label, "holds \(name) with token \(token), but its write was rejected",
                 "the newest access was from \(resource.newestLabel) with token \(resource.newestToken)")
         }
         acceptedWrites += 1
         let order = tenure ?? 0
-        if resource.newestTenure > 0 { findings.countEvaluation(of: 14) }
+        if resource.newestTenure > 0 { findings.countEvaluation(of: .fencingWorks) }
         if order < resource.newestTenure {
             findings.add(
-                14, by: label, "wrote to \(name) with token \(token) of tenure \(order)",
+                .fencingWorks, by: label, "wrote to \(name) with token \(token) of tenure \(order)",
                 "\(resource.newestLabel) had accessed it with token \(resource.newestToken) of tenure "
                     + "\(resource.newestTenure)"
             )
@@ -89,11 +89,11 @@ struct FencedResources {
         guard resources[index].acceptsRead(token) else {
             guard isHeld else { return }
             return findings.add(
-                14, by: label, "holds \(name) with token \(token), but its read was rejected", lastWrite)
+                .fencingWorks, by: label, "holds \(name) with token \(token), but its read was rejected", lastWrite)
         }
         let order = tenure ?? 0
         if order < resource.newestWriter {
-            findings.add(14, by: label, "read \(name) with token \(token) of tenure \(order)", lastWrite)
+            findings.add(.fencingWorks, by: label, "read \(name) with token \(token) of tenure \(order)", lastWrite)
         }
         recordAccess(to: index, token, tenure: order, label)
     }

@@ -57,9 +57,10 @@ struct HTTPChecks {
         findings.countEvaluation(of: .exclusionOverHTTP)
         if let other = leases[lease].holder, other.label != label, other.until > findings.now {
             let end = other.until == .max ? "it learns of a loss" : seconds(other.until)
-            findings.add(11, by: label, "holds \(leases[lease].name)", "\(other.label) holds it until \(end)")
+            findings.add(
+                .mutualExclusion, by: label, "holds \(leases[lease].name)", "\(other.label) holds it until \(end)")
         }
-        if leases[lease].promptness != nil { findings.countEvaluation(of: 38) }
+        if leases[lease].promptness != nil { findings.countEvaluation(of: .httpClientsKeepTheirLeases) }
         leases[lease].holder = (label, until)
     }
 
@@ -72,7 +73,9 @@ struct HTTPChecks {
     /// A holder has lost its lease, although it has done its part.
     func checkLoss(of lease: Int, by label: String, _ reason: String, _ findings: inout Findings) {
         guard leases[lease].promptness != nil else { return }
-        findings.add(38, by: label, "loses \(leases[lease].name): \(reason)", "at most one node has failed per TTL")
+        findings.add(
+            .httpClientsKeepTheirLeases, by: label, "loses \(leases[lease].name): \(reason)",
+            "at most one node has failed per TTL")
     }
 
     /// A program has left a lease in a state in which it cannot be granted for some time, on the cluster's clock.
@@ -86,10 +89,11 @@ struct HTTPChecks {
             guard let promptness = lease.promptness else { continue }
             let freeSince = max(lease.changedAt, lease.blockedUntil, lease.holder?.until ?? 0)
             let limit = isCalm(since: lease.changedAt) ? promptness : Self.maxTakeover
-            findings.countEvaluation(of: 39)
+            findings.countEvaluation(of: .freeLeasesReachHTTPClients)
             guard freeSince < findings.now, findings.now - freeSince > limit else { continue }
             findings.add(
-                39, by: "the cluster", "has not granted \(lease.name) within \(seconds(limit))",
+                .freeLeasesReachHTTPClients, by: "the cluster",
+                "has not granted \(lease.name) within \(seconds(limit))",
                 "it is free since \(seconds(freeSince)), and a program waits for it")
         }
     }
@@ -113,11 +117,13 @@ struct HTTPChecks {
         }
         for gateway in gateways {
             let isReady = gateway.gateway?.readinessError(now: gateway.reading(at: world.now).monotonic) == nil
-            world.findings.countEvaluation(of: 40)
+            world.findings.countEvaluation(of: .gatewaysRespondWhenTheyShould)
             if isReady, world.now - leader.seenAt > 2_500_000_000 {
-                world.violate(40, by: gateway.label, "is ready", "there is no leader since \(seconds(leader.seenAt))")
+                world.violate(
+                    .gatewaysRespondWhenTheyShould, by: gateway.label, "is ready",
+                    "there is no leader since \(seconds(leader.seenAt))")
             } else if !isReady, isCalm(since: world.now) {
-                world.violate(40, by: gateway.label, "is not ready", "nothing has failed")
+                world.violate(.gatewaysRespondWhenTheyShould, by: gateway.label, "is not ready", "nothing has failed")
             }
         }
     }

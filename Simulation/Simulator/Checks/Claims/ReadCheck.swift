@@ -7,10 +7,10 @@ enum ReadCheck {
         _ name: String, readAt index: LogIndex, committedAtRequest committed: LogIndex, by label: String,
         _ findings: inout Findings
     ) {
-        findings.countEvaluation(of: 18)
+        findings.countEvaluation(of: .readsAreCurrent)
         guard index < committed else { return }
         findings.add(
-            18, by: label, "read \(name) at index \(index)", "\(committed) was committed before the read")
+            .readsAreCurrent, by: label, "read \(name) at index \(index)", "\(committed) was committed before the read")
     }
 
     /// A read shows a tenure that was valid during the whole read.
@@ -19,6 +19,7 @@ enum ReadCheck {
         _ findings: inout Findings
     ) {
         guard let holder, !holders.contains(holder) else { return }
-        findings.add(18, by: label, "read that \(name) is held by \(holders)", "\(holder) held it all the time")
+        findings.add(
+            .readsAreCurrent, by: label, "read that \(name) is held by \(holders)", "\(holder) held it all the time")
     }
 }

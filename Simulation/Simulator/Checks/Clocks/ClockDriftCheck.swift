@@ -23,11 +23,11 @@ struct ClockDriftCheck {
         }
         let passed = findings.now - since.at
         longestWatch = max(longestWatch, passed)
-        findings.countEvaluation(of: 28)
+        findings.countEvaluation(of: .wrongClocksStepDown)
         guard passed > Self.maxLeadTime else { return }
         self.since = nil
         findings.add(
-            28, by: leader.label, "still leads after \(passed / 1_000_000) ms",
+            .wrongClocksStepDown, by: leader.label, "still leads after \(passed / 1_000_000) ms",
             "its clock differs by a fifth or more from those of a quorum of healthy, connected nodes")
     }
 

@@ -53,10 +53,10 @@ struct ClockEvidenceCheck {
             isAhead
             ? exceeds(advance.theirs + Self.rounding, slowest, advance.own, fastest)
             : exceeds(advance.own + Self.rounding, slowest, advance.theirs, fastest)
-        findings.countEvaluation(of: 27)
+        findings.countEvaluation(of: .clockEvidenceIsTrue)
         guard !isTrue else { return }
         findings.add(
-            27, by: label, "considers the clock of node \(node) \(proof.verdict)",
+            .clockEvidenceIsTrue, by: label, "considers the clock of node \(node) \(proof.verdict)",
             "while its own clock advanced by \(advance.own) ns, the other advanced by \(advance.theirs)")
     }
 

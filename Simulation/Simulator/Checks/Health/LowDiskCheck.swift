@@ -16,10 +16,11 @@ struct LowDiskCheck {
     ///   - catchUpTime: How long a voter may need for a snapshot.
     mutating func sample(_ term: Term?, catchUpTime: Nanoseconds, _ findings: inout Findings) {
         guard let since, since.term == term else { return since = term.map { ($0, findings.now) } }
-        findings.countEvaluation(of: 50)
+        findings.countEvaluation(of: .leaderWithLowDiskStepsDown)
         guard findings.now - since.at > Self.maxLeadTime + catchUpTime.rawValue.magnitude else { return }
         findings.add(
-            50, by: "the leader of term \(since.term)", "has a low disk since \(seconds(since.at))",
+            .leaderWithLowDiskStepsDown, by: "the leader of term \(since.term)",
+            "has a low disk since \(seconds(since.at))",
             "all other voters are healthy, and have free space")
     }
 }

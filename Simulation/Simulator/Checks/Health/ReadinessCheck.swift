@@ -41,10 +41,10 @@ struct ReadinessCheck {
         }
         let since = min(isolation.outboundSince ?? .never, isolation.inboundSince ?? .never)
         let until = running.inPlace { $0.readyUntil }
-        world.findings.countEvaluation(of: 37)
+        world.findings.countEvaluation(of: .cutOffNodesAreNotReady)
         guard until > since + Self.limit else { return }
         world.violate(
-            37, by: node.label, "is ready until \(seconds(until.rawValue)) on its clock",
+            .cutOffNodesAreNotReady, by: node.label, "is ready until \(seconds(until.rawValue)) on its clock",
             "it has been cut off since \(seconds(since.rawValue))")
     }
 }

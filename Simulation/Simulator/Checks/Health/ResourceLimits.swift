@@ -16,9 +16,9 @@ enum ResourceLimits {
     }
 
     static func check(_ gauge: Gauge, of label: String, _ findings: inout Findings) {
-        findings.countEvaluation(of: 24)
+        findings.countEvaluation(of: .limitsHold)
         guard gauge.value > gauge.limit else { return }
-        findings.add(24, by: label, "has \(gauge.value) \(gauge.name)", "the limit is \(gauge.limit)")
+        findings.add(.limitsHold, by: label, "has \(gauge.value) \(gauge.name)", "the limit is \(gauge.limit)")
     }
 
     /// All limited resources of a node.

@@ -33,11 +33,12 @@ struct TermGrowthCheck {
         }
         let passed = findings.now - healthySince - Self.settlingTime
         let granted = 1 + passed / Self.termInterval + requestedLeaderChanges - requestedAtStart
-        findings.countEvaluation(of: 23)
+        findings.countEvaluation(of: .termsStayStable)
         guard newestTerm.rawValue > before.rawValue + granted else { return }
         let healthy = (findings.now - healthySince) / 1_000_000
         findings.add(
-            23, by: "the cluster", "went from term \(before) to \(newestTerm) in \(passed / 1_000_000) ms",
+            .termsStayStable, by: "the cluster",
+            "went from term \(before) to \(newestTerm) in \(passed / 1_000_000) ms",
             "a majority was healthy for \(healthy) ms, which allows \(granted) terms")
         termAtStart = newestTerm
     }

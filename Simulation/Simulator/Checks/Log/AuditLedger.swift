@@ -57,16 +57,17 @@ struct AuditLedger {
             return
         }
         comparedCount += known.writer == node ? 0 : 1
-        if known.writer != node { findings.countEvaluation(of: 34) }
+        if known.writer != node { findings.countEvaluation(of: .auditLinesAreEqual) }
         if known.checksum != checksum {
             findings.add(
-                34, by: label, "audits entry \(index) as \(String(decoding: lines.dropLast(), as: UTF8.self))",
+                .auditLinesAreEqual, by: label,
+                "audits entry \(index) as \(String(decoding: lines.dropLast(), as: UTF8.self))",
                 "node \(known.writer + 1) has written other lines for that entry")
         }
         // After a restart, a node may repeat lines.
         if index > file.end, known.previous > file.end {
             findings.add(
-                34, by: label, "audits entry \(index) after entry \(file.end)",
+                .auditLinesAreEqual, by: label, "audits entry \(index) after entry \(file.end)",
                 "node \(known.writer + 1) has written lines for entry \(known.previous)")
         }
     }

@@ -19,19 +19,21 @@ extension ClusterChecks {
         let index = id.lastIndex
         if index < committed {
             findings.add(
-                18, by: label, "saved a snapshot of index \(index)", "\(committed) was committed before it started")
+                .readsAreCurrent, by: label, "saved a snapshot of index \(index)",
+                "\(committed) was committed before it started")
         }
         if (reference.index, reference.byteCount, reference.checksum) != (index, id.byteCount, id.checksum) {
-            findings.add(6, by: label, "saved a snapshot \(id)", "the node announced \(reference)")
+            findings.add(.stateMachineSafety, by: label, "saved a snapshot \(id)", "the node announced \(reference)")
         }
         snapshots.checkSaved(id, label, &findings)
         let digest = ClaimLedger.digest64(backup.machine.digest) | 1
         if let expected = committedDigest(at: index), expected != digest {
             findings.add(
-                6, by: label, "saved state \(digest) at index \(index)", "the same entries produce state \(expected)")
+                .stateMachineSafety, by: label, "saved state \(digest) at index \(index)",
+                "the same entries produce state \(expected)")
         }
         for broken in backup.machine.violations() {
-            findings.add(6, by: label, "saved an invalid state: \(broken)", "")
+            findings.add(.stateMachineSafety, by: label, "saved an invalid state: \(broken)", "")
         }
     }
 }

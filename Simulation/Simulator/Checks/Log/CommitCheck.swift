@@ -7,11 +7,12 @@ enum CommitCheck {
         _ index: LogIndex, _ term: Term?, leaderTerm: Term, by label: String, _ findings: inout Findings
     ) {
         guard let term else {
-            return findings.add(7, by: label, "commits \(index)", "its log does not contain that entry")
+            return findings.add(
+                .commitsAreDurable, by: label, "commits \(index)", "its log does not contain that entry")
         }
         guard term != leaderTerm else { return }
         findings.add(
-            7, by: label, "commits up to entry \(index) of term \(term)",
+            .commitsAreDurable, by: label, "commits up to entry \(index) of term \(term)",
             "it leads term \(leaderTerm), and must first commit an entry of that term")
     }
 
@@ -21,6 +22,7 @@ enum CommitCheck {
     ) {
         guard holding <= nodes / 2 else { return }
         findings.add(
-            7, by: label, "commits entry \(index) of term \(term)", "only \(holding) of \(nodes) disks have it")
+            .commitsAreDurable, by: label, "commits entry \(index) of term \(term)",
+            "only \(holding) of \(nodes) disks have it")
     }
 }

@@ -66,17 +66,19 @@ struct CommitLedger {
             }
             let first = self.term(at: index) ?? .zero
             return findings.add(
-                10, by: label, "commits entry \(index) of term \(held ?? .zero)",
+                .committedEntriesAreNeverLost, by: label, "commits entry \(index) of term \(held ?? .zero)",
                 "entry \(index) of term \(first) was committed before, or a different entry below it")
         }
-        if lastIndex > .zero, chainHash(at: lastIndex) != 0 { findings.countEvaluation(of: 10) }
+        if lastIndex > .zero, chainHash(at: lastIndex) != 0 {
+            findings.countEvaluation(of: .committedEntriesAreNeverLost)
+        }
         // The previously committed entries must be part of every longer log.
         if lastIndex > .zero, let mark = table.record(at: lastIndex, termAt(lastIndex)),
             differs(mark.chainHash, chainHash(at: lastIndex))
         {
             let (held, first, at) = (termAt(lastIndex) ?? .zero, entries[entries.count - 1].term, lastIndex)
             findings.add(
-                10, by: label, "commits \(index) and has an entry of term \(held) at \(at)",
+                .committedEntriesAreNeverLost, by: label, "commits \(index) and has an entry of term \(held) at \(at)",
                 "entry \(at) of term \(first) was committed before, or a different entry below it")
             return
         }
@@ -102,11 +104,11 @@ struct CommitLedger {
         guard let known = committedByTerm.last(where: { $0.term < term }) else { return }
         let held = termAt(known.index)
         let mark = table.record(at: known.index, held)
-        findings.countEvaluation(of: 5)
+        findings.countEvaluation(of: .leaderCompleteness)
         guard held == nil || mark.map({ differs($0.chainHash, chainHash(at: known.index)) }) ?? true else { return }
         let entry = self.term(at: known.index) ?? .zero
         findings.add(
-            5, by: label,
+            .leaderCompleteness, by: label,
             "leads term \(term) with \(held.map { "an entry of term \($0)" } ?? "no entry") at \(known.index)",
             "entry \(known.index) of term \(entry) was committed in term \(known.term), or a different entry below it")
     }
@@ -126,15 +128,16 @@ struct CommitLedger {
         if let mark = table.record(at: index, held), differs(mark.chainHash, entries[position].chainHash) {
             let first = entries[position].term
             findings.add(
-                6, by: label, "has applied entry \(index) of term \(held ?? .zero)",
+                .stateMachineSafety, by: label, "has applied entry \(index) of term \(held ?? .zero)",
                 "another node applied entry \(index) of term \(first), or a different entry below it")
         }
-        if entries[position].digest != 0 { findings.countEvaluation(of: 6) }
+        if entries[position].digest != 0 { findings.countEvaluation(of: .stateMachineSafety) }
         if entries[position].digest == 0 { entries[position].digest = digest | 1 }
         let expected = entries[position].digest
         guard expected != digest | 1 else { return }
         findings.add(
-            6, by: label, "has state \(digest | 1) at index \(index)", "the same entries produce state \(expected)")
+            .stateMachineSafety, by: label, "has state \(digest | 1) at index \(index)",
+            "the same entries produce state \(expected)")
     }
 
     private func differs(_ left: UInt64, _ right: UInt64) -> Bool { left != right && left != 0 && right != 0 }

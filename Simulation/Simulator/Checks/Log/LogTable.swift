@@ -123,11 +123,11 @@ struct LogTable {
         }
         if termEntries[row].contains(header.index) {
             let other = termEntries[row].records[Int(header.index.rawValue - termEntries[row].first.rawValue)]
-            if other.chainHash != 0, chain != 0 { findings.countEvaluation(of: 4) }
+            if other.chainHash != 0, chain != 0 { findings.countEvaluation(of: .logMatching) }
             if other.chainHash != chain, other.chainHash != 0, chain != 0 {
                 let owner = termEntries[row].lastHolder
                 findings.add(
-                    4, by: label,
+                    .logMatching, by: label,
                     "has entry \(header.index) of term \(header.term) after an entry of term \(previousTerm)",
                     "\(owner) had a different entry there or before it")
             }
@@ -140,7 +140,7 @@ struct LogTable {
                 termEntries[row].first, termEntries[row].records.count, termEntries[row].lastHolder
             )
             findings.add(
-                4, by: label, "has an entry of term \(header.term) at \(header.index)",
+                .logMatching, by: label, "has an entry of term \(header.term) at \(header.index)",
                 "\(owner) had the entries \(first) to \(first + UInt64(max(0, count - 1))) of that term")
         }
     }
@@ -170,7 +170,7 @@ struct LogTable {
         let logTime = header.logTime.rawValue
         guard logTime >= previous.logTime else {
             return findings.add(
-                12, by: label, "stamps entry \(header.index) with log time \(seconds(logTime))",
+                .noEarlyExpiration, by: label, "stamps entry \(header.index) with log time \(seconds(logTime))",
                 "the entry before it has \(seconds(previous.logTime))")
         }
         guard clocksWrongUntil == 0 || previous.createdAt > clocksWrongUntil else { return }
@@ -178,7 +178,8 @@ struct LogTable {
         let most = passed + passed / 1_000_000 * Self.maxDriftPPM + Self.maxDriftPPM + 1_000
         guard logTime - previous.logTime > most else { return }
         findings.add(
-            12, by: label, "advances log time by \(seconds(logTime - previous.logTime)) before entry \(header.index)",
+            .noEarlyExpiration, by: label,
+            "advances log time by \(seconds(logTime - previous.logTime)) before entry \(header.index)",
             "only \(seconds(passed)) of true time passed since the entry before it")
     }
 

@@ -24,7 +24,8 @@ struct SnapshotLedger {
             return firstByIndex[id.lastIndex.rawValue] = (id, label)
         }
         guard other.id != id else { return }
-        findings.add(6, by: label, "saved a snapshot \(id)", "\(other.by) has \(other.id) for the same index")
+        findings.add(
+            .stateMachineSafety, by: label, "saved a snapshot \(id)", "\(other.by) has \(other.id) for the same index")
     }
 
     /// Checks a snapshot that a node has installed.
@@ -39,6 +40,7 @@ struct SnapshotLedger {
         findings.countEvaluation(of: .equalSnapshots)
         comparedCount += 1
         guard other.id != id else { return }
-        findings.add(6, by: label, "has a snapshot \(id)", "\(other.by) has \(other.id) for the same index")
+        findings.add(
+            .stateMachineSafety, by: label, "has a snapshot \(id)", "\(other.by) has \(other.id) for the same index")
     }
 }

@@ -30,10 +30,11 @@ struct AutomationCheck {
         node.declared.belongsToCluster = replica.journal.identity.cluster != .uninitialized
         guard replica.isInitialized else { return }
         let (own, after) = (replica.journal.identity.cluster, replica.raft.membership)
-        world.findings.countEvaluation(of: 43)
+        world.findings.countEvaluation(of: .declaredNodesInitializeOneCluster)
         if let cluster, cluster != own {
             world.violate(
-                43, by: node.label, "belongs to cluster \(own)", "cluster \(cluster) was initialized before")
+                .declaredNodesInitializeOneCluster, by: node.label, "belongs to cluster \(own)",
+                "cluster \(cluster) was initialized before")
         }
         if cluster == nil { creator = node.processIndex }
         cluster = own
@@ -59,17 +60,23 @@ struct AutomationCheck {
                         && world.now < $0.declared.endedAt + Self.detectionTime
                 }
         }
-        world.findings.countEvaluation(of: 44)
+        world.findings.countEvaluation(of: .automationKeepsLiveMajority)
         let live = after.voters.filter(isLive)
         if before.isQuorum(isLive), live.count <= after.voters.count / 2 {
-            world.violate(44, by: node.label, "changes the voters to \(after.voters)", "only \(live) of them are alive")
+            world.violate(
+                .automationKeepsLiveMajority, by: node.label, "changes the voters to \(after.voters)",
+                "only \(live) of them are alive")
         }
         for member in after.members where !after.outgoing.contains(member.id) && after.voters.contains(member.id) {
-            if before.voter(sharingAddressWith: member) != nil { world.findings.countEvaluation(of: 45) }
+            if before.voter(sharingAddressWith: member) != nil {
+                world.findings.countEvaluation(of: .membersAreNotExchangedWithoutCause)
+            }
             guard let old = before.voter(sharingAddressWith: member), !requestedRemovals.contains(old),
                 let ready = readyAt[old], world.now < ready + Self.minSilence
             else { continue }
-            world.violate(45, by: node.label, "replaces node \(old)", "that node was ready at \(seconds(ready))")
+            world.violate(
+                .membersAreNotExchangedWithoutCause, by: node.label, "replaces node \(old)",
+                "that node was ready at \(seconds(ready))")
         }
     }
 
@@ -79,15 +86,20 @@ struct AutomationCheck {
         let gone = world.nodes.filter { safeExits[$0.processIndex] == $0.startCount && $0.declared.belongsToCluster }
             .map(\.id)
         guard membership.isVoter(node.id), !membership.isQuorum({ !gone.contains($0) }) else { return }
-        world.violate(44, by: node.label, "exits", "nodes \(gone) of \(membership.voters) have found that safe")
+        world.violate(
+            .automationKeepsLiveMajority, by: node.label, "exits",
+            "nodes \(gone) of \(membership.voters) have found that safe")
     }
 
     /// A directory is given up only if it has no cluster, or its removal is committed. A copy needs a committed successor.
     func checkStartOver(of node: SimulatedNode, with next: NextDirectory, _ world: World) {
         if node.declared.runsOnCopy, world.checks.memberships.committed?.highestID ?? NodeID(0) < next.identity.node {
-            world.violate(52, by: node.label, "sets its directory aside", "its successor is not committed")
+            world.violate(
+                .diskCopiesDoNotVote, by: node.label, "sets its directory aside", "its successor is not committed")
         }
         guard node.declared.belongsToCluster, world.checks.memberships.committed?.member(node.id) != nil else { return }
-        world.violate(45, by: node.label, "gives up the directory of node \(node.id)", "that node is a member")
+        world.violate(
+            .membersAreNotExchangedWithoutCause, by: node.label, "gives up the directory of node \(node.id)",
+            "that node is a member")
     }
 }

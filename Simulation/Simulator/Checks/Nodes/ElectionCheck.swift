@@ -6,6 +6,7 @@ enum ElectionCheck {
     static func check(_ term: Term, votes: Int, of nodes: Int, by label: String, _ findings: inout Findings) {
         guard votes <= nodes / 2 else { return }
         findings.add(
-            1, by: label, "leads term \(term)", "only \(votes) of \(nodes) disks have a vote for it in that term")
+            .oneLeaderPerTerm, by: label, "leads term \(term)",
+            "only \(votes) of \(nodes) disks have a vote for it in that term")
     }
 }

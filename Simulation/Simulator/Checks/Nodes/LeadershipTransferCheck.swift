@@ -33,7 +33,7 @@ struct LeadershipTransferCheck {
         inFlight[nodeIndex]?.timeout = max(known.timeout, replica.raft.responseTimeout)
         guard now - known.startedAt > known.timeout * 2 + .milliseconds(200) else { return }
         findings.add(
-            16, by: label,
+            .abandonedLeasesBecomeFree, by: label,
             "is transferring leadership for \(now - known.startedAt) of log time without appending entries",
             "a failed transfer must end after an election timeout")
     }

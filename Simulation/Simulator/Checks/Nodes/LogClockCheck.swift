@@ -63,7 +63,7 @@ struct LogClockCheck {
         let silence = clock.logTime - clock.lastEntryTime
         if clock.requiresPulses, clock.logTime >= pulsesRequiredSince[nodeIndex], silence > clock.pulse + maxStep {
             findings.add(
-                16, by: label, "appended no entry for \(silence) of log time",
+                .abandonedLeasesBecomeFree, by: label, "appended no entry for \(silence) of log time",
                 "a claim is due and nothing is in progress, so a clock entry is due after \(clock.pulse)")
         }
         guard let then = previousSamples[nodeIndex], then.startCount == clock.startCount, then.term == clock.term else {
@@ -72,7 +72,7 @@ struct LogClockCheck {
         let passed = clock.logTime - then.logTime
         guard passed > maxStep else { return }
         findings.add(
-            12, by: label, "advances log time by \(passed) in one turn",
+            .noEarlyExpiration, by: label, "advances log time by \(passed) in one turn",
             "it may advance by at most \(maxStep), however long the leader was stalled")
     }
 }

@@ -25,12 +25,14 @@ struct MembershipLedger {
     mutating func recordCommitted(_ payload: RawSpan, at index: LogIndex, _ findings: inout Findings) {
         guard let membership = try? Membership(payload: payload) else {
             return findings.add(
-                21, by: "the log", "contains no membership in entry \(index)", "the type of that entry says so")
+                .membershipsOverlap, by: "the log", "contains no membership in entry \(index)",
+                "the type of that entry says so")
         }
-        if committed != nil { findings.countEvaluation(of: 21) }
+        if committed != nil { findings.countEvaluation(of: .membershipsOverlap) }
         if let before = committed, !membership.sharesQuorums(with: before) {
             findings.add(
-                21, by: "the log", "continues at entry \(index) with voters \(Self.describe(membership))",
+                .membershipsOverlap, by: "the log",
+                "continues at entry \(index) with voters \(Self.describe(membership))",
                 "their quorums need not overlap with those of \(Self.describe(before))")
         }
         committed = membership
@@ -43,7 +45,8 @@ struct MembershipLedger {
         guard !committedLists.contains(MemberList(cluster: list.cluster, members: list.members)) else { return }
         let members = list.members.map { "\($0.node) at \($0.member.peerAddress)" }.joined(separator: ", ")
         findings.add(
-            21, by: client, "read that the members are \(members)", "no committed entry contains this membership")
+            .membershipsOverlap, by: client, "read that the members are \(members)",
+            "no committed entry contains this membership")
     }
 
     /// Checks a node's memberships after a turn.
@@ -57,12 +60,14 @@ struct MembershipLedger {
             let open = raft.membershipIndices.filter { $0 > committed }
             if open.count > 1 {
                 findings.add(
-                    21, by: label, "has uncommitted memberships at \(open) in its log",
+                    .membershipsOverlap, by: label, "has uncommitted memberships at \(open) in its log",
                     "only one is allowed after \(last)")
             }
         }
         if let header = raft.header(at: newest), header.kind != .membership {
-            findings.add(21, by: label, "uses a membership of entry \(newest)", "that entry does not contain one")
+            findings.add(
+                .membershipsOverlap, by: label, "uses a membership of entry \(newest)",
+                "that entry does not contain one")
         }
         guard newestMemberships[nodeIndex] != raft.membershipInLog else { return }
         formerMemberships[nodeIndex] = newestMemberships[nodeIndex]

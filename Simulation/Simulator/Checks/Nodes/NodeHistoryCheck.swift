@@ -47,21 +47,21 @@ struct NodeHistoryCheck {
         comparedStarts += 1
         if facts.term < before.durablePromise.term {
             findings.add(
-                3, by: label, "starts in term \(facts.term)",
+                .nothingGoesBack, by: label, "starts in term \(facts.term)",
                 "term \(before.durablePromise.term) was durable on its disk")
         } else if facts.term == before.durablePromise.term, let vote = before.durablePromise.votedFor,
             facts.votedFor != vote
         {
             findings.add(
-                3, by: label,
+                .nothingGoesBack, by: label,
                 "starts in term \(facts.term) with a vote for \(facts.votedFor?.description ?? "nobody")",
                 "its vote for \(vote) in that term was durable on its disk")
         }
         let held = termAt(before.lastObservation.durableIndex)
-        if before.lastObservation.durableIndex > start { findings.countEvaluation(of: 9) }
+        if before.lastObservation.durableIndex > start { findings.countEvaluation(of: .recoveryLosesNothing) }
         if before.lastObservation.durableIndex >= start, held != before.lastObservation.durableTerm {
             findings.add(
-                9, by: label,
+                .recoveryLosesNothing, by: label,
                 "starts with \(held.map { "an entry of term \($0)" } ?? "no entry") at "
                     + "\(before.lastObservation.durableIndex)",
                 "entry \(before.lastObservation.durableIndex) of term \(before.lastObservation.durableTerm) "
@@ -96,31 +96,35 @@ struct NodeHistoryCheck {
         _ facts: NodeObservation, since previous: Record, _ label: String, _ findings: inout Findings
     ) {
         let before = previous.lastObservation
-        findings.countEvaluation(of: 3)
+        findings.countEvaluation(of: .nothingGoesBack)
         if facts.term < before.term {
-            findings.add(3, by: label, "is in term \(facts.term)", "it was in term \(before.term)")
+            findings.add(.nothingGoesBack, by: label, "is in term \(facts.term)", "it was in term \(before.term)")
         }
         if facts.term == before.term, let vote = before.votedFor, facts.votedFor != vote {
             findings.add(
-                3, by: label, "has a vote for \(facts.votedFor?.description ?? "nobody") in term \(facts.term)",
+                .nothingGoesBack, by: label,
+                "has a vote for \(facts.votedFor?.description ?? "nobody") in term \(facts.term)",
                 "it had voted for \(vote) in that term")
         }
         if facts.durableState.term < previous.durablePromise.term {
             findings.add(
-                3, by: label, "considers term \(facts.durableState.term) durable",
+                .nothingGoesBack, by: label, "considers term \(facts.durableState.term) durable",
                 "term \(previous.durablePromise.term) was durable before")
         }
         if facts.commitIndex < before.commitIndex {
             findings.add(
-                3, by: label, "has commit index \(facts.commitIndex)", "its commit index was \(before.commitIndex)")
+                .nothingGoesBack, by: label, "has commit index \(facts.commitIndex)",
+                "its commit index was \(before.commitIndex)")
         }
         if facts.appliedIndex < before.appliedIndex {
-            findings.add(3, by: label, "has applied \(facts.appliedIndex)", "it had applied \(before.appliedIndex)")
+            findings.add(
+                .nothingGoesBack, by: label, "has applied \(facts.appliedIndex)",
+                "it had applied \(before.appliedIndex)")
         }
         guard facts.isLeader, before.isLeader, facts.term == before.term else { return }
         if facts.truncationCount != before.truncationCount || facts.lastIndex < before.lastIndex {
             findings.add(
-                3, by: label, "truncated its log to \(facts.lastIndex)",
+                .nothingGoesBack, by: label, "truncated its log to \(facts.lastIndex)",
                 "it leads term \(facts.term), and its log ended at \(before.lastIndex)")
         }
     }

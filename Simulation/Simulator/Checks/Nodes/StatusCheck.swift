@@ -21,7 +21,7 @@ struct StatusCheck {
     func check(_ status: NodeStatus, by label: String, _ findings: inout Findings) {
         let node = status.identity.node
         func violate(_ what: String, _ against: String) {
-            findings.add(18, by: label, "read from node \(node) that \(what)", against)
+            findings.add(.readsAreCurrent, by: label, "read from node \(node) that \(what)", against)
         }
         if let requestedNode, requestedNode != node {
             violate("it answered as that node", "node \(requestedNode) was asked")
@@ -79,7 +79,7 @@ extension ClusterChecks {
         let nodeIndex = Int(truncatingIfNeeded: number ?? 0) - 1
         guard before.indices.contains(nodeIndex) else {
             return findings.add(
-                18, by: label, "read the status of node \(status.identity.node)", "there is no such node")
+                .readsAreCurrent, by: label, "read the status of node \(status.identity.node)", "there is no such node")
         }
         StatusCheck(
             requestedNode: requestedNode, nodeCount: before.count, hasFixedMembership: hasFixedMembership,

@@ -22,9 +22,9 @@ struct TermLeaders {
     /// Records that a node leads a term. Returns whether that is new.
     mutating func recordLeader(_ term: Term, _ node: NodeID, _ label: String, _ findings: inout Findings) -> Bool {
         if let other = leader(of: term) {
-            findings.countEvaluation(of: 1)
+            findings.countEvaluation(of: .oneLeaderPerTerm)
             if other != node {
-                findings.add(1, by: label, "leads term \(term)", "node \(other) leads that term, too")
+                findings.add(.oneLeaderPerTerm, by: label, "leads term \(term)", "node \(other) leads that term, too")
             }
             return false
         }
@@ -42,7 +42,7 @@ struct TermLeaders {
         let known = leader(of: term)
         guard known != node else { return }
         findings.add(
-            1, by: label, "sends an append of term \(term)",
+            .oneLeaderPerTerm, by: label, "sends an append of term \(term)",
             known.map { "node \($0) leads that term" } ?? "nobody was elected in that term")
     }
 }

@@ -29,7 +29,8 @@ struct WatchLedger {
                 isIncomplete = true
                 let kind = output.events[ordinal].kind
                 return findings.add(
-                    19, by: "the log", "produced \(kind) at \(position)", "its event cannot be decoded")
+                    .watchesAreComplete, by: "the log", "produced \(kind) at \(position)", "its event cannot be decoded"
+                )
             }
             events.append(event)
         }
@@ -76,7 +77,8 @@ struct WatchCheck {
     ) {
         if let former = self.position, !isResync || former >= ledger.compactedThrough {
             findings.add(
-                19, by: label, "watches \(scope) from \(position)" + (isResync ? " after a resynchronization" : ""),
+                .watchesAreComplete, by: label,
+                "watches \(scope) from \(position)" + (isResync ? " after a resynchronization" : ""),
                 "it has received everything up to \(former), and no node has removed events after "
                     + "\(ledger.compactedThrough)"
             )
@@ -93,14 +95,14 @@ struct WatchCheck {
         while nextIndex < ledger.events.count, !isInScope(ledger.events[nextIndex]) { nextIndex += 1 }
         guard nextIndex < ledger.events.count else {
             return findings.add(
-                19, by: label, "received an event of \(event.name) at \(event.position)",
+                .watchesAreComplete, by: label, "received an event of \(event.name) at \(event.position)",
                 "nothing has happened in \(scope) since")
         }
         let expected = ledger.events[nextIndex]
-        findings.countEvaluation(of: 19)
+        findings.countEvaluation(of: .watchesAreComplete)
         if expected != event {
             findings.add(
-                19, by: label, "received an event of \(event.name) at \(event.position)",
+                .watchesAreComplete, by: label, "received an event of \(event.name) at \(event.position)",
                 "the next event of \(scope) is \(expected.name) at \(expected.position)")
         }
         deliveredCount += 1
@@ -117,7 +119,7 @@ struct WatchCheck {
             let event = ledger.events[nextIndex]
             if isInScope(event) {
                 findings.add(
-                    19, by: label, "has reached \(position) of \(scope)",
+                    .watchesAreComplete, by: label, "has reached \(position) of \(scope)",
                     "it did not receive the event of \(event.name) at \(event.position)")
             }
             nextIndex += 1

@@ -63,7 +63,7 @@ extension LogReplayChecker {
     mutating func reportViolation(_ query: LeaseQuery, _ against: String) {
         result.violations.append(
             Violation(
-                18, detectedAt: query.completedAt, event: 0, by: "client \(query.client)",
+                .readsAreCurrent, detectedAt: query.completedAt, event: 0, by: "client \(query.client)",
                 fact: "read \(query.name) at \(query.index): \(query.answer)", conflictingFact: against))
     }
 }

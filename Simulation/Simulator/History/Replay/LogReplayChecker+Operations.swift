@@ -9,8 +9,8 @@ extension LogReplayChecker {
         switch operation.input {
         case .get(_, let isStale), .list(_, _, _, let isStale): checkRead(operation, number, isStale: isStale)
         case .renew(let items): checkRenewal(operation, number, items)
-        case .acquire, .cancel, .changeSettings: checkRequest(operation, number, 17)
-        case .release, .complete, .update, .forceEnd, .transfer: checkRequest(operation, number, 15)
+        case .acquire, .cancel, .changeSettings: checkRequest(operation, number, .linearizability)
+        case .release, .complete, .update, .forceEnd, .transfer: checkRequest(operation, number, .endedClaimsStayEnded)
         }
     }
 
@@ -23,25 +23,29 @@ extension LogReplayChecker {
         default: return
         }
         if let time = log.appliedAt(index), time > operation.completedAt {
-            reportViolation(18, number, "entry \(index) was first applied at \(time / 1_000) us")
+            reportViolation(.readsAreCurrent, number, "entry \(index) was first applied at \(time / 1_000) us")
         }
         guard !isStale else { return }
         let committed = log.committedIndex(at: operation.invokedAt)
-        if index < committed { reportViolation(18, number, "entry \(committed) was committed before the request") }
+        if index < committed {
+            reportViolation(.readsAreCurrent, number, "entry \(committed) was committed before the request")
+        }
     }
 
     /// A request takes effect once and reports that effect. A request that reported no effect must have none.
-    private mutating func checkRequest(_ operation: Operation, _ number: Int, _ property: Int) {
+    private mutating func checkRequest(_ operation: Operation, _ number: Int, _ property: Property) {
         let requestAttempts = operation.requestID.flatMap { attempts[$0] } ?? []
         if let other = requestAttempts.first(where: { !$0.command.matches(operation.input) }) {
-            reportViolation(20, number, "entry \(other.index) has the same request ID: \(other.command)")
+            reportViolation(
+                .requestsTakeEffectOnce, number, "entry \(other.index) has the same request ID: \(other.command)")
         }
         let effects = requestAttempts.filter(\.isFirst)
         if effects.count > 1 {
-            reportViolation(20, number, "entries \(effects[0].index) and \(effects[1].index) both executed it")
+            reportViolation(
+                .requestsTakeEffectOnce, number, "entries \(effects[0].index) and \(effects[1].index) both executed it")
         }
         if let effect = effects.first, effect.appliedAt < operation.invokedAt {
-            reportViolation(20, number, "entry \(effect.index) executed it before the request")
+            reportViolation(.requestsTakeEffectOnce, number, "entry \(effect.index) executed it before the request")
         }
         switch operation.result {
         case .unknown, .unanswered: break
@@ -51,7 +55,8 @@ extension LogReplayChecker {
             let hasRunOut = operation.isRepeatedAfterExpiry && requestAttempts.contains { $0.outcome.isExpiration }
             if let effect = effects.first, !indeterminate.contains(number), !effect.outcome.isQueued, !hasRunOut {
                 reportViolation(
-                    20, number, "entry \(effect.index) executed it: \(Operation.Output.describe(effect.outcome))")
+                    .requestsTakeEffectOnce, number,
+                    "entry \(effect.index) executed it: \(Operation.Output.describe(effect.outcome))")
             }
         case .done(.outcome(let outcome)):
             result.comparedCount += 1
@@ -63,7 +68,7 @@ extension LogReplayChecker {
             if isAnswerWithoutEntry(outcome, to: operation) { return }
             if effects.isEmpty, outcome.requiresLogEntry {
                 let others = expected.isEmpty ? "" : ": " + expected.joined(separator: "; ")
-                return reportViolation(20, number, "no log entry executed it" + others)
+                return reportViolation(.requestsTakeEffectOnce, number, "no log entry executed it" + others)
             }
             let isTrue =
                 requestAttempts.contains { attempt in
@@ -73,7 +78,7 @@ extension LogReplayChecker {
                 } || isQueueOutcome(operation, requestAttempts, reported: outcome)
             guard !isTrue else { return }
             reportViolation(
-                requestAttempts.contains { $0.outcome == outcome } ? 17 : property, number,
+                requestAttempts.contains { $0.outcome == outcome } ? .linearizability : property, number,
                 expected.isEmpty ? "no log entry has this result" : expected.joined(separator: "; "))
         case .done: reportViolation(property, number, "the answer does not match the request")
         }
@@ -151,7 +156,7 @@ extension LogReplayChecker {
     private mutating func checkRenewal(_ operation: Operation, _ number: Int, _ items: [Renewal]) {
         guard case .done(let answer) = operation.result else { return }
         guard case .renewed(let statuses) = answer, statuses.count == items.count else {
-            return reportViolation(15, number, "the answer does not match the request")
+            return reportViolation(.endedClaimsStayEnded, number, "the answer does not match the request")
         }
         result.comparedCount += 1
         guard result.firstMissingEntry == nil, let first = items.first else { return }
@@ -176,7 +181,8 @@ extension LogReplayChecker {
             "entry \($0.index): claim \(first.claimID) \(Operation.Output.describe($0.status))"
         }
         reportViolation(
-            15, number, expected.isEmpty ? "no entry in that time renewed it" : expected.joined(separator: "; "))
+            .endedClaimsStayEnded, number,
+            expected.isEmpty ? "no entry in that time renewed it" : expected.joined(separator: "; "))
     }
 
     /// A notification must repeat the result of a renewal in the log, or of a transfer.
@@ -203,7 +209,8 @@ extension LogReplayChecker {
         }
         result.violations.append(
             Violation(
-                15, detectedAt: notification.receivedAt, event: 0, by: "client \(notification.client)",
+                .endedClaimsStayEnded, detectedAt: notification.receivedAt, event: 0,
+                by: "client \(notification.client)",
                 fact:
                     "received the event \(notification.event) of \(notification.name) with token \(notification.token)",
                 conflictingFact: "no renewal in the log had this result"))

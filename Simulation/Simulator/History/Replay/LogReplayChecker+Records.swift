@@ -73,7 +73,8 @@ extension LogReplayChecker {
     private mutating func reportViolation(_ observation: RecordObservation, _ conflict: String) {
         result.violations.append(
             Violation(
-                35, detectedAt: observation.time.upperBound, event: 0, by: "client \(observation.client)",
+                .recordsAreFencedAndVersioned, detectedAt: observation.time.upperBound, event: 0,
+                by: "client \(observation.client)",
                 fact: "\(observation.fact)", conflictingFact: conflict))
     }
 }

@@ -94,7 +94,7 @@ extension LogReplayChecker {
         guard !isTrue else { return }
         result.violations.append(
             Violation(
-                17, detectedAt: observation.completedAt, event: 0, by: "client \(observation.client)",
+                .linearizability, detectedAt: observation.completedAt, event: 0, by: "client \(observation.client)",
                 fact: "has learned that \(observation.fact)",
                 conflictingFact: "that was never true from entry \(first) to \(last)"))
     }

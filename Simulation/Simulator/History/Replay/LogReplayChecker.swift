@@ -134,7 +134,7 @@ package struct LogReplayChecker {
         return checker.result
     }
 
-    mutating func reportViolation(_ property: Int, _ number: Int, _ against: String) {
+    mutating func reportViolation(_ property: Property, _ number: Int, _ against: String) {
         let operation = history.operations[number]
         result.violations.append(
             Violation(
@@ -174,7 +174,7 @@ package struct LogReplayChecker {
             checkReads(&reads, &states, model)
             checkQueries(&queries, model)
         }
-        for read in reads { reportViolation(18, read.number, "the log ends at \(log.lastIndex)") }
+        for read in reads { reportViolation(.readsAreCurrent, read.number, "the log ends at \(log.lastIndex)") }
         for query in queries { reportViolation(query, "the log ends at \(log.lastIndex)") }
     }
 
@@ -225,7 +225,7 @@ package struct LogReplayChecker {
         guard !isTrue else { return }
         result.violations.append(
             Violation(
-                18, detectedAt: read.completedAt, event: 0, by: "client \(read.client)",
+                .readsAreCurrent, detectedAt: read.completedAt, event: 0, by: "client \(read.client)",
                 fact: "read the settings \(read.settings)",
                 conflictingFact: "no entry from \(first) to \(last) had these settings"))
     }
@@ -262,15 +262,16 @@ package struct LogReplayChecker {
             case (.get(let name, _), .done(.lease(let answer))):
                 let lease = model.lease(name)
                 if answer.lease != lease {
-                    reportViolation(18, read.number, "the state there is \(Operation.Output.describe(lease))")
+                    reportViolation(
+                        .readsAreCurrent, read.number, "the state there is \(Operation.Output.describe(lease))")
                 }
             case (.list(let prefix, let after, let limit, _), .done(.page(let answer))):
                 let page = model.page(prefix: prefix, after: after, limit: limit)
                 if answer.page != page {
                     let expected = Operation.Output.page(LeasePageResponse(metadata: answer.metadata, page: page))
-                    reportViolation(18, read.number, "the state there is \(expected)")
+                    reportViolation(.readsAreCurrent, read.number, "the state there is \(expected)")
                 }
-            default: reportViolation(18, read.number, "the answer does not match the request")
+            default: reportViolation(.readsAreCurrent, read.number, "the answer does not match the request")
             }
         }
         while let state = states.first, state.page.index <= model.index {
@@ -281,7 +282,7 @@ package struct LogReplayChecker {
             {
                 result.violations.append(
                     Violation(
-                        17, detectedAt: log.appliedAt(state.page.index) ?? 0, event: 0, by: state.label,
+                        .linearizability, detectedAt: log.appliedAt(state.page.index) ?? 0, event: 0, by: state.label,
                         fact: "counts \(weight) bytes of state", conflictingFact: "its items weigh \(expected)"))
             }
             let page = model.page(prefix: "", after: "", limit: Limits.leasesPerPage)
@@ -293,7 +294,7 @@ package struct LogReplayChecker {
             )
             result.violations.append(
                 Violation(
-                    17, detectedAt: log.appliedAt(state.page.index) ?? 0, event: 0, by: state.label,
+                    .linearizability, detectedAt: log.appliedAt(state.page.index) ?? 0, event: 0, by: state.label,
                     fact: "has leases \(Operation.Output.page(seen))",
                     conflictingFact: "\(Operation.Output.page(expected))"))
         }

@@ -58,7 +58,8 @@ package struct LinearizabilityChecker: Sendable {
                 }
             verdict.violations.append(
                 Violation(
-                    isRead ? 18 : 17, detectedAt: operation.completedAt, event: 0, by: "client \(operation.client)",
+                    isRead ? .readsAreCurrent : .linearizability, detectedAt: operation.completedAt, event: 0,
+                    by: "client \(operation.client)",
                     fact: "call \(number): \(operation)", conflictingFact: against))
         }
         if let duplicate = calls.duplicateTokens.first {

@@ -44,14 +44,10 @@ struct GatewayConnection {
     var holderWrites = HolderWrites()
     var lastRenewal: LastRenewal?
     var parser = HTTPRequestParser(reportsHeaders: true)
-    /// The request that waits until its caller can be checked.
-    var deferred: Request?
+    /// The request that waits for the check of its caller, and the stage of that check.
+    var callerCheck = CallerCheck.idle
     /// The response that follows when the body of the request has been skipped.
     var refusal: HTTPError?
-    /// The request whose caller is being checked.
-    var check: (handle: RequestHandle, caller: Caller, access: RequestAccess, request: Request)?
-    /// The request whose caller was accepted, until its owner's turn. Hundreds of checks can end together.
-    var checked: (result: RequestResult, caller: Caller, access: RequestAccess, request: Request)?
     /// The client that performs the call or the stream.
     var client = GatewayCore.ownClient
     /// The request that the cluster has not answered yet.
@@ -82,5 +78,5 @@ struct GatewayConnection {
     var unreadBytes = 0
 
     /// Whether the next request can be parsed.
-    @inline(__always) var canBegin: Bool { id != nil && check == nil && checked == nil && call == nil && stream == nil }
+    @inline(__always) var canBegin: Bool { id != nil && !callerCheck.hasBegun && call == nil && stream == nil }
 }

@@ -71,8 +71,10 @@ extension GatewayCore {
         of caller: GatewayConnection.Caller, _ access: RequestAccess, _ request: GatewayConnection.Request,
         _ id: ConnectionID, _ now: MonotonicTime
     ) throws(HTTPError) {
+        assert(connections[id.slot].callerCheck.isIdle, "a connection checks one caller at a time")
         guard shares.admits(1, of: .checks, for: connections[id.slot].owner) else {
-            return connections[id.slot].deferred = request
+            connections[id.slot].callerCheck = .deferred(request)
+            return
         }
         let own = Self.ownClient
         let check = IdentityCheckRequest(caller.identity, needsRights: access == .withRights)
@@ -81,7 +83,8 @@ extension GatewayCore {
         }
         driver.scheduleTurn(of: own)
         clients[own].wait(for: handle, on: id)
-        connections[id.slot].check = (handle, caller, access, request)
+        connections[id.slot].callerCheck = .inFlight(
+            CallerCheck.InFlight(handle: handle, caller: caller, access: access, request: request))
         shares.set(1, of: .checks, in: &connections[id.slot])
     }
 

@@ -54,7 +54,7 @@ extension GatewayCore {
     private mutating func beginLastRequest(in input: [UInt8], of id: ConnectionID, _ now: MonotonicTime) {
         connections[id.slot].isAbandoned = true
         var rest = unsafe input.span.bytes
-        while isCurrent(id), connections[id.slot].canBegin, connections[id.slot].deferred == nil, !rest.isEmpty {
+        while isCurrent(id), connections[id.slot].canBegin, connections[id.slot].callerCheck.isIdle, !rest.isEmpty {
             let (consumed, progress) = connections[id.slot].parser.parse(rest)
             rest = rest.extracting(droppingFirst: consumed)
             switch progress {
@@ -68,7 +68,7 @@ extension GatewayCore {
     /// Frees the slot of a connection that has ended or is about to be closed, and abandons its request.
     package mutating func end(_ id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
-        if let check = connections[id.slot].check {
+        if case .inFlight(let check) = connections[id.slot].callerCheck {
             driver[Self.ownClient].abandon(check.handle, now: now)
             driver.scheduleTurn(of: Self.ownClient)
         }
@@ -115,19 +115,20 @@ extension GatewayCore {
             shares.charge(work: HTTPLimits.workPerTurn, to: connections[id.slot].owner)
             continueCall(of: id, page.request, page.result, now)
         }
-        if let (result, caller, access, request) = connections[id.slot].checked.take() {
+        if let check = connections[id.slot].callerCheck.takeAccepted() {
+            let request = check.request
             shares.charge(work: HTTPLimits.workPerStep + request.http.body.count, to: connections[id.slot].owner)
             do throws(HTTPError) {
                 // Another caller may have displaced the client since the check.
-                let client = try client(for: caller, access, after: result, now)
-                try perform(request, access, by: client, id, now)
+                let client = try client(for: check.caller, check.access, after: check.result, now)
+                try perform(request, check.access, by: client, id, now)
             } catch { reject(request, error, id, now) }
         }
         for _ in 0..<Self.stepsPerTurn {
             guard isCurrent(id), connections[id.slot].canBegin else { return }
             guard mayContinue(id) else { break }
             shares.charge(work: HTTPLimits.workPerStep, to: connections[id.slot].owner)
-            if let request = connections[id.slot].deferred.take() {
+            if let request = connections[id.slot].callerCheck.takeDeferred() {
                 begin(request, id, now)
                 continue
             }
@@ -230,13 +231,15 @@ extension GatewayCore {
         switch event.effect {
         case .completed(let handle, let result):
             guard let id, isCurrent(id) else { return }
-            if connections[id.slot].check?.handle == handle, let check = connections[id.slot].check.take() {
+            if let check = connections[id.slot].callerCheck.takeInFlight(handle) {
                 // Other requests keep their unit, because the gateway's own client performs them too.
                 if check.access == .withRights { release(.checks, of: id) }
                 do throws(HTTPError) {
                     _ = try client(for: check.caller, check.access, after: result, now)
                     setCaller(check.caller.identity, of: id)
-                    connections[id.slot].checked = (result, check.caller, check.access, check.request)
+                    connections[id.slot].callerCheck = .accepted(
+                        CallerCheck.Accepted(
+                            result: result, caller: check.caller, access: check.access, request: check.request))
                 } catch {
                     if error.status == .forbidden {
                         driver.reportRefusal(of: connections[id.slot].address, error.report.message)

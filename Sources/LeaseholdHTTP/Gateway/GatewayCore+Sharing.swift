@@ -17,16 +17,18 @@ extension GatewayCore {
     }
 
     private func hasStep(_ id: ConnectionID) -> Bool {
-        if connections[id.slot].deferredPage != nil || connections[id.slot].checked != nil { return true }
+        if connections[id.slot].deferredPage != nil || connections[id.slot].callerCheck.isAccepted { return true }
         return connections[id.slot].canBegin
-            && (connections[id.slot].deferred != nil || driver.hasInput(id) || connections[id.slot].parser.isInBody)
+            && (connections[id.slot].callerCheck.isDeferred || driver.hasInput(id)
+                || connections[id.slot].parser.isInBody)
     }
 
     /// Whether a connection waits for more than its turn: its client has to read, or checks of callers have to end.
     func isBlocked(_ id: ConnectionID) -> Bool {
         guard isCurrent(id) else { return false }
-        return driver.queuedBytes(for: id) > Self.highWatermark
-            || connections[id.slot].deferred != nil && !shares.admits(1, of: .checks, for: connections[id.slot].owner)
+        if driver.queuedBytes(for: id) > Self.highWatermark { return true }
+        return connections[id.slot].callerCheck.isDeferred
+            && !shares.admits(1, of: .checks, for: connections[id.slot].owner)
     }
 
     /// Whether a connection may take a step in this turn.

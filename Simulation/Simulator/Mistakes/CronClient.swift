@@ -4,17 +4,19 @@ internal import LeaseholdClientCore
 internal import LeaseholdReplica
 internal import LeaseholdWire
 
-/// A client with three endpoints that starts again for each acquire, like a cron job. So it chooses a cluster each time.
+/// A client with three endpoints that restarts for each acquire, like a cron job. So it chooses a cluster each time.
 ///
-/// One endpoint may lead to the stranger. The client may use that cluster only if no node with data answers at the others.
+/// One endpoint may lead to the stranger. The client may use the stranger's cluster only if no node with data answers
+/// at the other endpoints.
 final class CronClient: CoreProcess {
     private static let period: UInt64 = 1_000_000_000
-    /// A node may be 2 s late. The rest is for its answer.
+    /// The longest pause of a node whose answer must still count. The client waits 2 s, and the answer needs the rest
+    /// of that time.
     private static let maxDelay: UInt64 = 1_800_000_000
 
     private unowned let scene: MistakeScene
     private let machines: [SimulatedNode]
-    /// The other endpoints than the stranger's at which a node with data was running when this process started.
+    /// The nodes with data that were running at the client's endpoints when this process started, except the stranger.
     private var answering: [NodeProcess] = []
     private var floor: MistakeScene.Grant?
     private var hasSubmitted = false
@@ -30,7 +32,7 @@ final class CronClient: CoreProcess {
 
     override var deadline: MonotonicTime { core.deadline }
 
-    /// Call it at short intervals.
+    /// Restarts the client one period after its acquire has ended. Call it at short intervals.
     func restartIfDue(_ world: World) {
         guard let endedAt, world.now - endedAt >= Self.period else { return }
         self.endedAt = nil
@@ -62,7 +64,10 @@ final class CronClient: CoreProcess {
         }
     }
 
-    /// A paused node with a full listen queue drops connection requests, and TCP repeats them only once within 2 s.
+    /// Whether a node's pause ended early enough for it to answer while the client was choosing a cluster.
+    ///
+    /// The limit is lower if the node's listen queue was full and dropped the client's connection request. TCP repeats
+    /// that request only once within 2 s, so the node must have resumed by then.
     private func couldAnswerInTime(_ node: SimulatedNode) -> Bool {
         let wasDropped = node.lastDroppedDialAt[processIndex].map { $0 >= startedAt } ?? false
         return node.pausedUntil < startedAt + (wasDropped ? World.retryDelays[0] : Self.maxDelay)

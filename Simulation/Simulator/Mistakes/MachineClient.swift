@@ -4,22 +4,25 @@ internal import LeaseholdClientCore
 internal import LeaseholdReplica
 internal import LeaseholdWire
 
-/// The worst client: it knows only one machine, and uses whichever cluster answers there.
+/// A client that knows the address of only one machine, and uses whichever cluster answers there. That exposes it to
+/// every second cluster.
 ///
-/// It tries to hold one lease that all such clients want, and acquires a new one from time to time, for its token.
+/// All such clients compete for one shared lease, which tests mutual exclusion. Each also acquires new leases
+/// regularly, which tests that tokens rise.
 final class MachineClient: CoreProcess {
     static let ttl = Nanoseconds.seconds(4)
     private static let pause = Nanoseconds.milliseconds(300)
 
     private unowned let scene: MistakeScene
     private let machine: SimulatedNode
-    /// The requests in flight, with the highest grant before each.
+    /// The requests in flight. `floor` is the grant with the highest token at the time of the request.
     private var requests: [(handle: RequestHandle, isShared: Bool, floor: MistakeScene.Grant?)] = []
     private var nextRequest = MonotonicTime.zero
     private var requestCount = 0
     private var held: (grant: MistakeScene.Grant, until: MonotonicTime)?
 
-    /// Whether its machine belongs to another cluster now. It may still use its own cluster, at addresses that it has discovered.
+    /// Whether the client's machine now belongs to another cluster than the client. The client may still reach its own
+    /// cluster, at addresses that it has discovered.
     var isStranded: Bool {
         let cluster = machine.facts?.cluster ?? .uninitialized
         return cluster != .uninitialized && core.clusterID != .uninitialized && cluster != core.clusterID
@@ -31,7 +34,7 @@ final class MachineClient: CoreProcess {
         super.init(label: "client \(machine.processIndex + 1)", endpoints: [machine.listing.clientAddress], world)
     }
 
-    /// The grant of the shared lease on which it relies.
+    /// Returns the client's grant of the shared lease, if the client considers that grant valid at this true time.
     func holding(at time: UInt64) -> MistakeScene.Grant? {
         held.flatMap { reading(at: time).monotonic < $0.until ? $0.grant : nil }
     }

@@ -6,7 +6,10 @@ internal import LeaseholdWire
 internal import Raft
 
 extension SimulatedNode {
-    /// What a running node is. The oracles of mistakes never ask it what it has seen of others, or concludes from that.
+    /// The state of a running node, as the oracles of mistakes see it.
+    ///
+    /// It omits what the node has seen of other nodes, and what it concludes from that. The oracles check exactly those
+    /// conclusions, so they must not rely on them.
     struct Facts {
         let cluster: ClusterID
         let directory: Incarnation
@@ -17,7 +20,7 @@ extension SimulatedNode {
         let isLeader: Bool
         let hasLeader: Bool
         let hasFault: Bool
-        /// Whether it has a state, and that state is in no quarantine.
+        /// Whether the node has applied an entry, and is not in quarantine.
         let mayGrant: Bool
 
         var voterCount: Int { membership.voters.count }
@@ -36,11 +39,11 @@ extension SimulatedNode {
         }
     }
 
-    /// Whether its list has the name of another machine.
+    /// Whether this node declares another machine in its list of nodes.
     func lists(_ other: SimulatedNode) -> Bool { other !== self && declared.list.contains(other.processIndex) }
 }
 
-/// One start of a node.
+/// One process of a node, from its start until it stops or restarts.
 struct NodeProcess {
     let node: SimulatedNode
     private let startCount: Int
@@ -57,7 +60,7 @@ struct NodeProcess {
 extension World {
     typealias RunningNode = (node: SimulatedNode, facts: SimulatedNode.Facts)
 
-    /// The machine of clones.
+    /// The machine on which clones run.
     var spare: SimulatedNode { nodes[3] }
     /// The machine of the unrelated cluster.
     var stranger: SimulatedNode { nodes[4] }

@@ -5,7 +5,8 @@ internal import Raft
 
 /// Recognizes the cases that `guarantees.md` lists as not guaranteed. Any other second holder or lower token is a bug.
 ///
-/// An excuse covers only the clusters that its case concerns. It ends when all machines have one history again.
+/// Each recognized case is an *excuse*. An excuse covers only the clusters that its case concerns. All excuses end when
+/// the machines have had one history for the settling time.
 struct MistakeOracle {
     enum Excuse: Equatable, CustomStringConvertible {
         case unseenRollback(ClusterID)
@@ -26,7 +27,8 @@ struct MistakeOracle {
             }
         }
 
-        /// Whether it explains a contradiction between the grants of two clusters, which may be the same.
+        /// Whether this excuse explains a contradiction between the grants of two clusters. Both arguments may name the
+        /// same cluster.
         func covers(_ one: ClusterID, _ other: ClusterID) -> Bool {
             switch self {
             case .unseenRollback(let cluster), .unseenClone(let cluster): one == cluster && other == cluster
@@ -39,7 +41,10 @@ struct MistakeOracle {
         }
     }
 
-    /// A node that depends on others for a while, with those that have run and reached it so far.
+    /// A period in which other nodes must detect that the `culprit` was rolled back or damaged.
+    ///
+    /// `witnesses` are the nodes that can detect it, and that have run and reached the culprit so far. The excuse
+    /// applies if fewer than `needed` remain before `endsAt`.
     private struct Watch {
         let culprit: NodeProcess
         let endsAt: UInt64
@@ -48,7 +53,8 @@ struct MistakeOracle {
         let excuse: Excuse
     }
 
-    /// The longest wait at a start, and the initialization delay, with the time for a sample.
+    /// The longest time for which a starting node waits for objections, plus a margin for sampling. The initialization
+    /// delay is just as long.
     private static let startWait: UInt64 = 3_100_000_000
     /// How long a comparison of states may take.
     static let comparisonTime: UInt64 = 5_000_000_000
@@ -57,32 +63,38 @@ struct MistakeOracle {
     /// After this time with one history, no client relies on a lease of another history.
     private static let settlingTime = UInt64(MachineClient.ttl.rawValue) + 1_000_000_000
 
-    /// The cluster of which the operator has the images and the backup.
+    /// The cluster from which the operator took the disk images and the backup.
     private var imagedCluster = ClusterID.uninitialized
     private(set) var excuses: [Excuse] = []
-    /// When excuses have last ended. Earlier tokens may belong to a history that is gone.
+    /// The last time at which the excuses ended. Tokens from before that time may belong to a history that no longer
+    /// exists.
     private(set) var settledAt: UInt64 = 0
     private var unsettledAt: UInt64 = 0
     private var watches: [Watch] = []
     private var witnessLedger = WitnessLedger()
-    /// The directories that have returned to an earlier state, or whose node's memory was damaged.
+    /// The directories that were rolled back.
     private var copies: [Incarnation] = []
+    /// The directories whose node has damaged memory, or entries of a lost history.
     private var damaged: [Incarnation] = []
     private var withdrawn: [Incarnation] = []
-    /// The clusters that the steps have restored, and those of them that have run while the old cluster had a leader.
+    /// The clusters that the steps of the plan have restored.
     private(set) var restored: [ClusterID] = []
+    /// The restored clusters that have run while a node of the old cluster declared them and had a leader.
     private var mistakenRestores: [ClusterID] = []
-    /// The restored clusters that have been out of quarantine while they could not know of another cluster's leader.
+    /// The restored clusters that were out of quarantine at a time when no other cluster had had a leader for
+    /// ``noticeTime``. They were right to end their quarantine.
     private var released: [ClusterID] = []
     private var grantingClusters: [ClusterID] = []
-    /// By machine: the nodes of a successor that have been able to warn its process ever since it started.
+    /// For each machine, the nodes of a restored cluster that have been able to warn it during its whole current
+    /// process.
     private var successors: [[SimulatedNode]] = [[], [], [], []]
-    /// By machine: since when it has been declared by a node with data that reaches it. Nil if it is not.
+    /// For each machine, since when some node with data has declared it and reached it. Nil if no node does so now.
     private var declaredSince: [UInt64?] = [nil, nil, nil, nil]
     /// The clusters that had a leader at the last sample, and since when they have had one.
     private var ledClusters: [(cluster: ClusterID, since: UInt64)] = []
 
-    /// Whether no step has rolled the directory back, damaged the memory of its node, or given that node a reason to withdraw.
+    /// Whether a directory is intact: it was not rolled back, its node's state is not damaged, and its node has not
+    /// withdrawn.
     func isIntact(_ directory: Incarnation) -> Bool {
         !copies.contains(directory) && !damaged.contains(directory) && !withdrawn.contains(directory)
     }
@@ -91,7 +103,8 @@ struct MistakeOracle {
 
     // MARK: Steps
 
-    /// What has happened so far was no mistake.
+    /// Records the cluster of the images and the backup. Forgets the excuses and restores of the setup, which were no
+    /// mistakes.
     mutating func endSetUp(of cluster: ClusterID) {
         imagedCluster = cluster
         excuses = []
@@ -110,7 +123,11 @@ struct MistakeOracle {
         if !grantingClusters.contains(cluster) { grantingClusters.append(cluster) }
     }
 
-    /// An empty node must know of a cluster that has declared it for the whole initialization delay.
+    /// Records that `init` has created a cluster at a node, and excuses it as a reinstall if the empty nodes could not
+    /// know better.
+    ///
+    /// They must know of the old cluster if one of its nodes has declared and reached one of them for the whole
+    /// initialization delay.
     mutating func recordInitialization(of cluster: ClusterID, at node: SimulatedNode, _ world: World) {
         // The name of a clone leads to another machine.
         let others = world.ownMachines.filter { node.lists($0) && $0.listing.peerAddress != node.listing.peerAddress }
@@ -129,10 +146,11 @@ struct MistakeOracle {
             node, by: judges.map(\.node), needed: majority, for: Self.comparisonTime, .unseenDamage(own.cluster), world)
     }
 
+    /// Records the start of a node. If its directory was rolled back, begins to watch whether a witness can object.
     /// Call it before the first turn of the process.
     mutating func recordStart(of node: SimulatedNode, _ world: World) {
         successors[node.processIndex] = world.ownMachines.filter { warns($0, node, world) }
-        // A clone cannot be reached at its name.
+        // Skip the spare machine: it runs a clone, and the clone's name leads to the original.
         guard let own = node.facts, !own.hasFault, node !== world.spare else { return }
         declaredSince[node.processIndex] = nil
         guard copies.contains(own.directory) else { return }
@@ -145,7 +163,7 @@ struct MistakeOracle {
 
     // MARK: Samples
 
-    /// Call it at short intervals.
+    /// Updates what the oracle knows about the nodes, and begins or ends excuses. Call it at short intervals.
     mutating func sample(_ world: World) {
         let nodes = world.nodesWithData
         witnessLedger.sample(nodes.filter { $0.node !== world.spare && isIntact($0.facts.directory) }, world)
@@ -169,7 +187,9 @@ struct MistakeOracle {
         if !restored.isEmpty { sampleRivals(world.nodesWithData, world) }
     }
 
-    /// Suppose that a majority was rolled back unseen, and uses a term again. A node with entries from the first use can then
+    /// Marks a node as damaged if its log is ahead of its leader's in the same term, after a rollback that no node saw.
+    ///
+    /// Suppose that a majority was rolled back, and uses a term again. A node with entries from the first use can then
     /// follow the new leader and keep these entries. It has a second history, like a node with damaged memory.
     private mutating func sampleLostHistories(_ nodes: [World.RunningNode]) {
         for (_, leader) in nodes where leader.isLeader && excuses.contains(.unseenRollback(leader.cluster)) {
@@ -194,7 +214,10 @@ struct MistakeOracle {
         watches.removeAll { $0.endsAt <= world.now }
     }
 
-    /// A restored cluster stops granting only if it sees the other leader, and an old node abstains only if it is warned.
+    /// Adds the excuses for a restored cluster that grants leases beside another cluster.
+    ///
+    /// A restored cluster stops granting only if it sees the other leader. A node of the old cluster abstains only if
+    /// the restored cluster warns it.
     private mutating func sampleRivals(_ nodes: [World.RunningNode], _ world: World) {
         let leaders = nodes.filter(\.facts.isLeader)
         for (leader, own) in leaders where restored.contains(own.cluster) {
@@ -212,7 +235,8 @@ struct MistakeOracle {
         for node in world.ownMachines {
             successors[node.processIndex] = successors[node.processIndex].filter { warns($0, node, world) }
         }
-        // A restored cluster that ends its quarantine beside a leader that it sees has no excuse.
+        // Find the restored clusters that were right to end their quarantine. A cluster that ends it although it must
+        // have seen another leader gets no excuse.
         let knownLeaders = leaders.filter {
             world.now - ledSince($0.facts.cluster, world) >= Self.noticeTime
         }
@@ -223,7 +247,7 @@ struct MistakeOracle {
         for (_, old) in leaders {
             let unwarned = nodes.count { $0.facts.cluster == old.cluster && successors[$0.node.processIndex].isEmpty }
             guard unwarned > old.voterCount / 2 else { continue }
-            // An earlier restore is an old cluster too.
+            // The old cluster may itself come from a restore. Then only the restores after it are its successors.
             let later = restored.reversed().prefix { $0 != old.cluster }
             for cluster in later where released.contains(cluster) {
                 add(.returningMajority(old: old.cluster, restored: cluster), world)
@@ -235,7 +259,8 @@ struct MistakeOracle {
         ledClusters.first { $0.cluster == cluster }?.since ?? world.now
     }
 
-    /// Whether an old node reaches a successor of its cluster after the quarantine, and must therefore abstain.
+    /// Whether `successor` warns `old` that a restore has replaced its cluster, so that `old` must abstain. That
+    /// requires a connection between the two, and the end of the successor's quarantine.
     private func warns(_ successor: SimulatedNode, _ old: SimulatedNode, _ world: World) -> Bool {
         guard old.lists(successor), world.connects(successor, old), let facts = successor.facts else { return false }
         let isUnusedMistake = mistakenRestores.contains(facts.cluster) && !grantingClusters.contains(facts.cluster)
@@ -243,7 +268,8 @@ struct MistakeOracle {
         return isSuccessor && facts.mayGrant && !isUnusedMistake
     }
 
-    /// Whether all nodes that can still vote follow one leader. A stopped machine may return with any history.
+    /// Whether all nodes that can still vote follow one leader. False while a machine with data is stopped, because
+    /// that machine may return with any history.
     private func hasOneHistory(_ nodes: [World.RunningNode], _ world: World) -> Bool {
         let voting = nodes.map(\.facts).filter { !$0.hasFault }
         let areAllRunning = world.ownMachines.allSatisfy { $0.isUp || !$0.declared.belongsToCluster }

@@ -8,11 +8,12 @@ internal import LeaseholdReplica
 internal import LeaseholdWire
 internal import Raft
 
-/// Runs a ``MistakePlan``, and checks that a lease has one holder, that tokens rise, and that service returns
-/// (property 54).
+/// Runs a ``MistakePlan``, and checks that a lease has one holder, that tokens rise, and that service returns (property
+/// 54).
 ///
-/// The operator also runs `init` at every empty node, all the time. ``MistakeOracle`` knows what is not guaranteed, and
-/// ``ServiceOracle`` when a cluster must serve. The other checks assume one history, and are off.
+/// Besides the steps of the plan, the operator keeps running `init` at every empty node. ``MistakeOracle`` recognizes
+/// the cases that the manual does not guarantee. ``ServiceOracle`` decides when a cluster must grant leases. The other
+/// properties assume that the log has only one history, so they are disabled, except for the module invariants.
 final class MistakeScene {
     struct Grant {
         let token: FencingToken
@@ -31,16 +32,16 @@ final class MistakeScene {
     private var images: [SimulatedDisk] = []
     private var backup: Backup?
     private var random: RandomSource
-    /// The ticket that each machine has given to `init`.
+    /// The next `init` request for each machine. It contains the machine's ticket, if the last round returned one.
     private var initializers: [InitializeRequest] = []
     private(set) var highestGrant: Grant?
     private var lastGrantAt: UInt64 = 0
-    /// The problems that each node has reported last, for the trace.
+    /// The problems that each node reported at the last sample. The trace shows only new problems.
     private var problems: [[ProblemCode]] = [[], [], [], [], []]
-    /// Whether something has happened that is not guaranteed.
+    /// Whether the run had a second holder or a token that did not rise, in a case that the manual does not guarantee.
     private(set) var isExcused = false
 
-    /// Whether the run has ended with a cluster that had to serve.
+    /// Whether some cluster was required to grant leases at the end of the run.
     var hasCheckedService: Bool { service.hasPromises }
 
     init(_ plan: MistakePlan, _ world: World) {
@@ -63,13 +64,15 @@ final class MistakeScene {
             service.recordDisturbance()
         }
         run(for: .milliseconds(Int64(plan.watch)))
-        // Each promise is kept or broken within its limit, unless the cluster keeps changing.
+        // Continue until each required route has granted a lease recently, or has missed its deadline. Give up after 30
+        // s, because a cluster that keeps changing gets new deadlines.
         let recently = world.now - 2_000_000_000
         for _ in 0..<60 where !service.arePromisesKept(since: recently) { run(for: .milliseconds(500)) }
         world.findings.countEvaluation(of: .mistakesGiveNoSecondHolder)
     }
 
-    /// Initializes the cluster, takes the images and the backup, and lets the cluster go on.
+    /// Initializes the cluster, and takes the disk images and the backup. Then runs the cluster, so that they become
+    /// stale.
     private func setUp() {
         let founders = world.nodes.filter { $0.processIndex < (plan.history.beginsWithOneNode ? 1 : 3) }
         for node in founders { world.start(node) }
@@ -210,7 +213,7 @@ final class MistakeScene {
         }
     }
 
-    /// One round of `leasehold init` at each empty node.
+    /// Runs one round of `leasehold init` at each empty node.
     private func initialize() {
         for node in world.nodes
         where node.facts?.cluster == .uninitialized && !node.isPaused(at: world.now) && !node.isInTurn {
@@ -244,8 +247,10 @@ final class MistakeScene {
         }
     }
 
-    /// The invariants of consensus assume that no term is used twice. After a rollback that no node sees, a majority can use
-    /// a term again, and a follower's log then has entries of two histories. All other invariants must still hold.
+    /// Checks the module invariants of a node. Those of Raft are skipped after a rollback that no node sees.
+    ///
+    /// Raft's invariants assume that no term is used twice. After such a rollback, a majority can use a term again, and
+    /// a follower's log then has entries of two histories.
     private func checkInvariants(of node: SimulatedNode) {
         node.running?.inPlace { replica in
             let mayReuseTerms = oracle.excuses.contains(.unseenRollback(replica.cluster))
@@ -255,7 +260,8 @@ final class MistakeScene {
         }
     }
 
-    /// A false alarm must not cost a node.
+    /// Checks that a node withdraws only if its directory is not intact, or if its cluster may have two histories. A
+    /// false alarm must not take a healthy node out of the cluster.
     private func checkWithdrawals() {
         for node in world.nodes.prefix(3) {
             guard let facts = node.facts, facts.hasFault, exchange(&node.declared.hasWithdrawn, with: false) else {
@@ -267,8 +273,8 @@ final class MistakeScene {
         }
     }
 
-    /// Checks the token of a grant.
-    /// - Parameter floor: The highest grant before the request.
+    /// Records a grant, and checks that its token is higher than that of `floor`.
+    /// - Parameter floor: The grant with the highest token at the time when the client made its request.
     func record(_ grant: Grant, above floor: Grant?, through route: ServiceOracle.Route, by client: SimulatedProcess) {
         lastGrantAt = world.now
         oracle.recordGrant(of: grant.cluster)
@@ -282,7 +288,7 @@ final class MistakeScene {
         }
     }
 
-    /// Checks a grant of the lease that all clients want.
+    /// Checks that no client still holds the shared lease when `client` is granted it.
     func checkExclusion(of grant: Grant, by client: MachineClient) {
         world.record(.log, client.processIndex) { "\(client.label) holds the lease" }
         for other in clients {
@@ -294,7 +300,7 @@ final class MistakeScene {
     private func check(
         _ grant: Grant, against other: Grant, by client: SimulatedProcess, _ what: String, _ against: String
     ) {
-        // The excuse may be younger than the last sample.
+        // Look for excuses again, because one may have arisen since the last sample.
         oracle.sampleExcuses(world)
         guard let excuse = oracle.excuses.first(where: { $0.covers(grant.cluster, other.cluster) }) else {
             return world.violate(.mistakesGiveNoSecondHolder, by: client.label, what, against)
@@ -314,7 +320,7 @@ final class MistakeScene {
 
     private func tell(_ text: @autoclosure () -> String) { world.record(.log, 0) { "\(text())" } }
 
-    /// Records what `status` says at a node about that node, when it changes.
+    /// Adds to the trace each new problem that `leasehold status` would show for a node, if it asked that node.
     private func traceProblems() {
         for node in world.nodes {
             guard let replica = node.replica else { continue }

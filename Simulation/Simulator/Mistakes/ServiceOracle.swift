@@ -3,15 +3,17 @@ internal import Raft
 
 /// Checks that a healthy majority grants leases within 10 s of the last mistake or fault, as `guarantees.md` promises.
 ///
-/// That page names three intended stops: a quarantine, a cluster that a restore has replaced, and two histories.
+/// That page names three cases in which a cluster intentionally grants nothing: it is in quarantine, a restore has
+/// replaced it, or it has two histories.
 struct ServiceOracle {
-    /// How a client reaches a cluster. The numbers are machines.
+    /// How a client reaches a cluster. The numbers are the indices of machines.
     enum Route: Equatable {
         case clientPort(Int)
         case httpPort(Int)
         case endpoints([Int])
     }
 
+    /// The requirement that a cluster grants a lease through a route by `dueAt`. `keptAt` is the time of its last grant.
     private struct Promise {
         let route: Route
         let cluster: ClusterID
@@ -23,7 +25,8 @@ struct ServiceOracle {
     private static let quarantine = UInt64(MachineClient.ttl.rawValue)
 
     private var promises: [Promise] = []
-    /// The clusters that have had no leader since a successor of theirs could grant leases.
+    /// The clusters that a restore has replaced: their successor became able to grant leases, and they have had no
+    /// leader since.
     private var replaced: [ClusterID] = []
     /// The restored clusters that have granted a lease since they last had a reason for a quarantine.
     private var serving: [ClusterID] = []
@@ -34,7 +37,7 @@ struct ServiceOracle {
     /// Whether each promised route has granted a lease since a time.
     func arePromisesKept(since time: UInt64) -> Bool { promises.allSatisfy { $0.keptAt ?? 0 >= time } }
 
-    /// The time of all promises begins again.
+    /// Forgets all promises after a step of the operator. The next check makes them again, with new deadlines.
     mutating func recordDisturbance() { promises = [] }
 
     mutating func recordGrant(of cluster: ClusterID, through route: Route, at now: UInt64) {
@@ -44,7 +47,8 @@ struct ServiceOracle {
         promises[index].dueAt = now + Self.limit
     }
 
-    /// Call it at short intervals.
+    /// Determines the routes through which a cluster must grant leases now, and reports a route that has missed its
+    /// deadline. Call it at short intervals.
     /// - Parameter clients: The client of each machine.
     mutating func check(_ mistakes: MistakeOracle, clients: [MachineClient], _ world: World) {
         let nodes = world.nodesWithData
@@ -83,14 +87,16 @@ struct ServiceOracle {
         replaced.removeAll { cluster in nodes.contains { $0.facts.cluster == cluster && $0.facts.isLeader } }
     }
 
-    /// Whether a restored cluster may hold its quarantine. The stranger counts only until the quarantine has ended.
+    /// Whether a restored cluster declares a node of another cluster that has a leader. It may then stay in quarantine.
+    /// The stranger counts as such a node only until the restored cluster has granted a lease.
     private func hasRival(_ cluster: ClusterID, _ nodes: [World.RunningNode], _ world: World) -> Bool {
         let others = nodes.filter { $0.facts.cluster != cluster && $0.facts.hasLeader }.map(\.node)
         let rivals = serving.contains(cluster) ? others : others + [world.stranger]
         return nodes.contains { $0.facts.cluster == cluster && rivals.contains(where: $0.node.lists) }
     }
 
-    /// Whether a node is a voter, and the healthy nodes are a majority, in the membership of each healthy node.
+    /// Whether a node belongs to a healthy majority. Each healthy node of its cluster must have a membership in which
+    /// this node is a voter, and in which the healthy nodes are a quorum.
     private static func isInHealthyMajority(_ own: SimulatedNode.Facts, _ healthy: [World.RunningNode]) -> Bool {
         let peers = healthy.map(\.facts).filter { $0.cluster == own.cluster }
         return peers.allSatisfy { peer in
@@ -101,7 +107,7 @@ struct ServiceOracle {
         }
     }
 
-    /// Whether a new client with the endpoints of all three nodes must choose a cluster at once.
+    /// Whether a new client with the endpoints of all three nodes must choose this cluster without delay.
     private static func isChosenByEndpoints(_ cluster: ClusterID, _ nodes: [World.RunningNode]) -> Bool {
         let answers = nodes.filter { $0.node.processIndex < 3 }.map(\.facts)
         let others = answers.filter { $0.cluster != cluster }

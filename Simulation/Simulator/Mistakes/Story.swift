@@ -1,9 +1,9 @@
-/// A run of mistakes that is stored as a transcript, for readers.
+/// An example run of mistakes. Its transcript is stored in `Simulation/Stories`, to show readers how the nodes react.
 package struct Story: Sendable {
     private typealias Step = MistakePlan.Step
 
     package let name: String
-    /// What it shows.
+    /// A short description of what the story shows.
     package let summary: String
     package let plan: Plan
 

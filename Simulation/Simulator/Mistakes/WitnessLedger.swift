@@ -1,6 +1,8 @@
 internal import LeaseholdBase
 
-/// Knows which processes must have seen which state of a disk. It derives that from who was connected, and for how long.
+/// Records which processes must have seen which state of another node's disk, and can therefore detect its rollback.
+///
+/// The ledger does not ask the nodes. It observes which of them were connected, and for how long.
 struct WitnessLedger {
     private struct Contact {
         let witness: NodeProcess
@@ -11,16 +13,18 @@ struct WitnessLedger {
         let since: UInt64
     }
 
-    /// Members report to each other once a second. A new connection may take another half second.
+    /// How long two nodes must be connected until each has certainly received a report from the other. Members report
+    /// once a second, and a new connection may take another half second.
     private static let reportTime: UInt64 = 2_000_000_000
 
-    /// At most one of each pair of machines for each fifth of the report time.
+    /// The contacts that have not yet lasted for the report time. A pair of machines gets a new contact at most five
+    /// times in that time.
     private var recent: [Contact] = []
-    /// The latest contact of each witness with each directory that has lasted for the report time.
+    /// The contacts that have lasted for the report time. Only the latest is kept for each witness and directory.
     private var proven: [Contact] = []
 
-    /// Call it at short intervals.
-    /// - Parameter nodes: The nodes that other members must listen to.
+    /// Records which nodes are connected now. Call it at short intervals.
+    /// - Parameter nodes: The nodes whose reports the other members must accept.
     mutating func sample(_ nodes: [World.RunningNode], _ world: World) {
         let earlier = exchange(&recent, with: []).filter { !$0.witness.hasEnded && !$0.subject.hasEnded }
         for (witness, own) in nodes {

@@ -22,12 +22,13 @@ struct GatewayConnection {
     var id: ConnectionID?
     /// The address of the client, as a label.
     var address = ""
-    /// Whether nobody on the network can read its data. The driver no longer knows that after the connection has closed.
+    /// Whether others on the network cannot read this connection. It is stored, because the driver forgets it when the
+    /// connection closes.
     var isPrivate = false
     /// What the certificate of the client proves, or why it proves nothing. Nil without TLS.
     var certificate: Result<Identity, HTTPError>?
     var validity: CertificateValidity?
-    /// That the certificate will soon end.
+    /// The warning that the client's certificate expires soon. Responses carry it in the field `Leasehold-Warning`.
     var warning: String?
     var openedAt = MonotonicTime.zero
     /// The verified identity that ``owner`` stands for.
@@ -46,13 +47,14 @@ struct GatewayConnection {
     var parser = HTTPRequestParser(reportsHeaders: true)
     /// The request that waits for the check of its caller, and the stage of that check.
     var callerCheck = CallerCheck.idle
-    /// The response that follows when the body of the request has been skipped.
+    /// The error that the gateway sends after it has skipped the body of the request.
     var refusal: HTTPError?
     /// The client that performs the call or the stream.
     var client = GatewayCore.ownClient
     /// The request that the cluster has not answered yet.
     var call: (any HTTPCall)?
-    /// A further page for the call, until its owner's turn. The last page causes the work for all of them.
+    /// A page of a list that has arrived, and waits for its owner's turn. Handling it can be expensive, because the
+    /// last page causes the work for all pages.
     var deferredPage: (request: RequestHandle, result: RequestResult)?
     /// Whether the call has begun a streaming response.
     var isCallStreaming = false
@@ -68,13 +70,14 @@ struct GatewayConnection {
     var mayKnowCluster = false
 
     // Times.
-    /// When the first byte of the next request was read, or later. Nil between requests.
+    /// When the first byte of the next request was read. It may be a later time, but never an earlier one. Nil between
+    /// requests.
     var requestBeganAt: MonotonicTime?
     /// When the last response was complete.
     var idleSince = MonotonicTime.zero
     /// When the client last read some output, or had none to read.
     var lastReadAt = MonotonicTime.zero
-    /// The output that was queued at the last check.
+    /// The bytes of output that were queued at the last check of the timeouts.
     var unreadBytes = 0
 
     /// Whether the next request can be parsed.

@@ -9,7 +9,7 @@ extension GatewayCore {
     /// The shortest time between two searches for calls whose timers have ended.
     private static var timerResolution: Nanoseconds { .milliseconds(50) }
 
-    /// A larger response needs room in its caller's share of the unread output.
+    /// The size above which a response needs room in its caller's share of the unread output.
     private static var largeResponseBytes: Int { 64 << 10 }
 
     mutating func beginCall(_ request: RoutedRequest, _ http: HTTPRequest, _ id: ConnectionID, _ now: MonotonicTime)
@@ -32,8 +32,8 @@ extension GatewayCore {
         continueCall(of: id, .begin, now)
     }
 
-    /// Whether the connection of a request belongs to one client. Only the operator knows: many proxies share their
-    /// connections among clients, and add no field that says so.
+    /// Whether the connection of a request belongs to one client. The operator has to configure that, because many
+    /// proxies share their connections among clients and add no header that says so.
     private func isOfOneClient(_ request: HTTPRequest) -> Bool {
         #if PLANTED_BUGS
         if planted(.connectionTrustedBehindProxy) { return !request.isForwarded }
@@ -45,7 +45,8 @@ extension GatewayCore {
     mutating func continueCall(
         of id: ConnectionID, _ request: RequestHandle, _ result: RequestResult, _ now: MonotonicTime
     ) {
-        // An abandoned request completes too, possibly after the connection has begun another call.
+        // Ignore a result that the current call does not wait for. An abandoned request completes too, possibly after
+        // the connection has begun another call.
         guard connections[id.slot].call?.channel.pending.contains(request) == true else { return }
         connections[id.slot].call?.channel.complete(request)
         switch (result, clients[connections[id.slot].client].refusal) {
@@ -56,7 +57,8 @@ extension GatewayCore {
             failCall(of: id, .unauthenticated(message), now)
         case (.done(let answer), _) where answer.hasMorePages && connections[id.slot].call?.collectsPages == true:
             continueCall(of: id, .result(result), now)
-            // A call that has asked for a further page keeps the earlier ones, unless it streams them.
+            // Reserve memory for a call that has asked for a further page. It keeps the earlier pages, unless it
+            // streams them.
             guard isCurrent(id), connections[id.slot].call?.channel.pending.isEmpty == false,
                 !connections[id.slot].isCallStreaming, connections[id.slot].holdings[.lists].units == 0
             else { return }
@@ -99,7 +101,8 @@ extension GatewayCore {
         switch step {
         case .success(.wait): break
         case .success(.respond(let response)):
-            // Only reads have large responses, so nothing has to be undone.
+            // Fail the call if there is no room for its response. Only reads have large responses, so nothing has to be
+            // undone.
             do throws(HTTPError) { try reserveOutput(for: response, to: id) } catch {
                 return failCall(of: id, error, now)
             }
@@ -116,7 +119,7 @@ extension GatewayCore {
         guard connections[id.slot].mayKnowCluster else { return response }
         let client = connections[id.slot].client
         response.addClusterFields(of: &driver[client])
-        // The warning for the gateway's own client is about its own proof.
+        // Do not pass on a warning for the gateway's own client. It concerns the gateway's identity, not the caller's.
         if let warning = connections[id.slot].warning ?? (client == Self.ownClient ? nil : driver[client].warning) {
             let ascii = warning.utf8.map { (0x20..<0x7F).contains($0) ? $0 : UInt8(ascii: "?") }
             response.fields.append(("Leasehold-Warning", String(decoding: ascii, as: UTF8.self)))

@@ -5,8 +5,8 @@ internal import LeaseholdWire
 
 /// Applies the ``HolderPriority`` to HTTP connections.
 ///
-/// A gateway does not know the rules. So a connection gets priority only when the cluster has confirmed a renewal, which
-/// proves the caller's right to hold.
+/// A connection gets priority only after the cluster has confirmed a renewal on it. The gateway does not know the
+/// access rules, and a confirmed renewal proves that the caller may hold leases.
 extension GatewayCore {
     /// Whether a result shows that the caller has a live claim. Kubernetes clients renew by writing a record.
     private func confirmsClaim(_ result: RequestResult, of client: Int) -> Bool {
@@ -23,13 +23,15 @@ extension GatewayCore {
         guard client == connections[id.slot].client, confirmsClaim(result, of: client) else { return }
         let identity = clients[client].holder ?? identity(of: client, on: id)
         clients[client].holder = identity
-        // A proxy can send the credentials of several callers over one connection.
+        // Record no sender for a credential, because a proxy can send the credentials of several callers over one
+        // connection.
         let mayBeShared = if case .credential? = connections[id.slot].caller { true } else { false }
         holders.recordRenewal(on: id, sender: mayBeShared ? nil : identity, now: now)
         driver.setHolder(id, true)
     }
 
-    /// Counts input before it is parsed, so that probes, refused requests and fragments count too.
+    /// Counts a read on a holder's connection, and guarantees its owner the work of one renewal. It runs before the
+    /// input is parsed, so that probes, refused requests and fragments count too.
     mutating func recordRead(on id: ConnectionID) {
         guard holders.includes(id) else { return }
         holders.recordRead(on: id)
@@ -43,7 +45,8 @@ extension GatewayCore {
         if !holders.includes(id) { driver.setHolder(id, false) }
     }
 
-    /// Lets priority expire even without a response, if the caller has no client any more, as after a block.
+    /// Ends an outdated priority if the connection's caller no longer has a client, for example because it was blocked.
+    /// Otherwise only a response would end the priority.
     mutating func expirePriorityOfFormerCaller(_ id: ConnectionID, _ now: MonotonicTime) {
         guard settings.policy.isEncrypted, holders.includes(id) else { return }
         if connections[id.slot].caller.flatMap(identities.client) == nil { expirePriority(of: id, now) }
@@ -65,7 +68,8 @@ extension GatewayCore {
 
     /// The identity for which a client acts. All credentials of an identity count as one sender.
     ///
-    /// A credential is anonymous until a node has named its identity. That node applies its own load to the first request.
+    /// A credential counts as anonymous until a node has told the client its identity. For that first request, the node
+    /// decides by its own load whether to admit a new claim.
     private func identity(of client: Int, on id: ConnectionID) -> Identity {
         if case .certificate(let identity)? = connections[id.slot].caller { return identity }
         return Identity(driver[client].identity) ?? .anonymous

@@ -4,7 +4,7 @@ internal import LeaseholdClientCore
 internal import LeaseholdReports
 internal import LeaseholdWire
 
-/// Who sends a request, and which client acts for that caller.
+/// Identifies the caller of each request, and finds the client that acts for that caller.
 ///
 /// Each request is identified separately, because a proxy can mix callers on one connection. With TLS, the gateway's
 /// own client only checks callers and reads the status, so no caller gains the gateway's rights.
@@ -13,12 +13,13 @@ extension GatewayCore {
     private static var identityCheckTimeout: Nanoseconds { .seconds(3) }
     /// How many unused clients are examined to make room for a caller.
     private static var evictionCandidates: Int { 64 }
-    /// How many idle clients one check of the timeouts removes.
+    /// How many idle clients are removed at most in one check of the timeouts.
     private static var idleClientsPerCheck: Int { 1_000 }
 
     // MARK: Identification
 
-    /// The caller of a request. Nil without TLS and without a credential: the caller is as anonymous as the gateway.
+    /// Returns the caller of a request. Returns nil if there is neither TLS nor a credential. The caller is then
+    /// anonymous, like the gateway's own client.
     func caller(of request: HTTPRequest, on id: ConnectionID) throws(HTTPError) -> GatewayConnection.Caller? {
         if let secret = try request.credential() {
             guard connections[id.slot].isPrivate else {
@@ -39,7 +40,8 @@ extension GatewayCore {
         return (.certificate(identity), .verifiedByMember(identity))
     }
 
-    /// Reports the certificate of a connection if it was presented near its end, and prepares the warning for its responses.
+    /// Warns of a certificate that was close to its expiry when the client presented it. Reports it to the driver, and
+    /// stores the warning for the responses on this connection.
     mutating func checkCertificate(of id: ConnectionID, presentedAt time: WallTime) {
         guard case .success(let identity)? = connections[id.slot].certificate,
             let warning = connections[id.slot].validity?.warning(about: "certificate", of: identity, at: time)
@@ -49,8 +51,9 @@ extension GatewayCore {
         driver.report(trouble)
     }
 
-    /// Records who uses a connection.
-    /// - Parameter identity: A verified identity. Nil: the certificate of the connection, or a stranger.
+    /// Records the caller of a connection, and the owner whose shares the connection uses.
+    /// - Parameter identity: A verified identity. If it is nil, the caller is the identity in the connection's
+    ///   certificate. Without a valid certificate, the connection has no caller.
     mutating func setCaller(_ identity: PresentedIdentity?, of id: ConnectionID) {
         var caller = identity
         if caller == nil, case .success(let identity)? = connections[id.slot].certificate {
@@ -66,7 +69,8 @@ extension GatewayCore {
         shares.set(1, of: .connections, in: &connections[id.slot])
     }
 
-    /// Asks the cluster about a caller, or defers the request. It continues with the answer.
+    /// Asks the cluster to check a caller. The request continues when the answer arrives. If the owner has used its
+    /// share of the checks, defers the request instead.
     mutating func beginCheck(
         of caller: GatewayConnection.Caller, _ access: RequestAccess, _ request: GatewayConnection.Request,
         _ id: ConnectionID, _ now: MonotonicTime
@@ -88,7 +92,8 @@ extension GatewayCore {
         shares.set(1, of: .checks, in: &connections[id.slot])
     }
 
-    /// The client that performs a request, after its caller was checked.
+    /// Returns the client that performs a request, given the result of its caller's check. Adds a client if necessary.
+    /// - Throws: If the check has failed or has refused the caller, or if there is no room for another client.
     mutating func client(
         for caller: GatewayConnection.Caller, _ access: RequestAccess, after check: RequestResult,
         _ now: MonotonicTime
@@ -109,7 +114,8 @@ extension GatewayCore {
         }
     }
 
-    /// The error never has the code of this server's own trouble, which a caller would take for its own.
+    /// The error for a check that got no answer. It does not pass on the error code of the gateway's own client,
+    /// because the caller would think that the code is about its own identity.
     private var failedCheckError: HTTPError {
         if let outage = driver[Self.ownClient].outage { return HTTPError(ErrorReport(outage)) }
         let cause = driver.dialFailure ?? driver[Self.ownClient].unreachableReason.message
@@ -121,7 +127,7 @@ extension GatewayCore {
     private mutating func addClient(for caller: GatewayConnection.Caller, _ now: MonotonicTime) throws(HTTPError) -> Int
     {
         if identities.isFull {
-            // An unused client may still be cancelling an acquire.
+            // Evict an unused client, but only one without requests in flight. It could still be cancelling an acquire.
             guard
                 let idle = identities.clients(idleFor: .zero, limit: Self.evictionCandidates, now: now).first(where: {
                     driver[$0].activeRequestCount == 0

@@ -6,7 +6,8 @@ internal import LeaseholdWire
 
 /// Requests and responses.
 extension GatewayCore {
-    /// How many headers and bodies of one connection a turn handles, so that other connections of its owner are served.
+    /// How many headers and bodies of one connection a turn handles at most. The limit leaves time for the owner's
+    /// other connections.
     private static var stepsPerTurn: Int { 16 }
 
     // MARK: Connections
@@ -37,20 +38,21 @@ extension GatewayCore {
         id.slot < connections.count && connections[id.slot].id == id
     }
 
-    /// Reports that a client has closed its connection. Its release, cancel or save still takes effect, even if that
-    /// has had to wait for its turn or for a leader.
+    /// Reports that a client has closed its connection. A release, cancel or save that the client has already sent
+    /// still takes effect, even if it is waiting for its turn or for a leader.
     package mutating func handleClose(of id: ConnectionID, unconsumed input: [UInt8], _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         beginLastRequest(in: input, of: id, now)
         let client = connections[id.slot].client
-        // Requests without a connection must leave room for one request of each connection.
+        // Let the holder's writes outlive the connection, unless too many requests are active. The client of the
+        // cluster must keep room for one request of each open connection.
         if driver[client].activeRequestCount <= settings.maxConnections {
             connections[id.slot].call?.channel.detachWritesOfHolder(in: driver[client])
         }
         end(id, now)
     }
 
-    /// Begins the request that has waited on a closed connection, if it is complete and its caller is known.
+    /// Begins the request that is left in the input of a closed connection, if it is complete and its caller is known.
     private mutating func beginLastRequest(in input: [UInt8], of id: ConnectionID, _ now: MonotonicTime) {
         connections[id.slot].isAbandoned = true
         var rest = unsafe input.span.bytes
@@ -86,12 +88,13 @@ extension GatewayCore {
         connections[id.slot] = GatewayConnection()
     }
 
-    /// Reports that a connection will end with the certificate of its client. Makes the client open another one, without
-    /// interrupting a request.
+    /// Makes a client replace a connection whose certificate expires soon. The connection closes after its next
+    /// response, so that no request is interrupted.
     package mutating func retire(_ id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         connections[id.slot].isRetired = true
-        // A stream has no next response. Its client continues from its last event.
+        // Close a stream now, because it has no next response. Its client resumes after the last event that it has
+        // received.
         guard connections[id.slot].stream != nil || connections[id.slot].isCallStreaming else { return }
         end(id, now)
         driver.close(id)
@@ -119,7 +122,7 @@ extension GatewayCore {
             let request = check.request
             shares.charge(work: HTTPLimits.workPerStep + request.http.body.count, to: connections[id.slot].owner)
             do throws(HTTPError) {
-                // Another caller may have displaced the client since the check.
+                // Look the client up again. It may have been removed since the check, to make room for another caller.
                 let client = try client(for: check.caller, check.access, after: check.result, now)
                 try perform(request, check.access, by: client, id, now)
             } catch { reject(request, error, id, now) }
@@ -148,8 +151,10 @@ extension GatewayCore {
         enqueue(id)
     }
 
-    /// Identifies the caller of a request. One with a body is identified twice: before the body is stored, and before it
-    /// is parsed, because the caller may have been blocked meanwhile.
+    /// Begins a request: identifies its caller, and then performs the request or has the cluster check the caller.
+    ///
+    /// A request with a body begins twice: before the body is stored, and before it is parsed. The caller may have been
+    /// blocked in between.
     private mutating func begin(_ request: GatewayConnection.Request, _ id: ConnectionID, _ now: MonotonicTime) {
         let http = request.http
         connections[id.slot].interface = HTTPInterface(http)
@@ -157,7 +162,7 @@ extension GatewayCore {
         connections[id.slot].isChunked = http.isVersion11
         connections[id.slot].keepsConnection = http.keepsConnection
         connections[id.slot].allowedOrigin = settings.policy.allowedOrigin(of: http)
-        // A client may have sent the bytes over many turns.
+        // Charge the owner for the whole request, even if its bytes have arrived over many turns.
         defer {
             if isCurrent(id) { shares.charge(work: http.bytes.count + http.body.count, to: connections[id.slot].owner) }
         }
@@ -169,7 +174,7 @@ extension GatewayCore {
         }
         do throws(HTTPError) {
             let access = try RequestAccess(http, policy: settings.policy)
-            // These requests take no body.
+            // Discard the body of a request that needs no rights. Such requests take no body.
             guard request.isComplete || access == .withRights else { return connections[id.slot].parser.discardBody() }
             guard access != .anybody, let caller = try caller(of: http, on: id) else {
                 return try perform(request, access, by: Self.ownClient, id, now)
@@ -181,7 +186,8 @@ extension GatewayCore {
         } catch { reject(request, error, id, now) }
     }
 
-    /// Responds with an error, after the body has been skipped. Many clients read nothing before they have sent it.
+    /// Responds with an error. If the body has not arrived yet, skips it first, because many clients read no response
+    /// until they have sent the whole request.
     private mutating func reject(
         _ request: GatewayConnection.Request, _ error: HTTPError, _ id: ConnectionID, _ now: MonotonicTime
     ) {
@@ -232,7 +238,8 @@ extension GatewayCore {
         case .completed(let handle, let result):
             guard let id, isCurrent(id) else { return }
             if let check = connections[id.slot].callerCheck.takeInFlight(handle) {
-                // Other requests keep their unit, because the gateway's own client performs them too.
+                // Free the check's unit of the share. A request that needs no rights keeps the unit until its response,
+                // because the gateway's own client performs that request too.
                 if check.access == .withRights { release(.checks, of: id) }
                 do throws(HTTPError) {
                     _ = try client(for: check.caller, check.access, after: result, now)
@@ -288,8 +295,8 @@ extension GatewayCore {
         }
         connections[id.slot].idleSince = now
         connections[id.slot].mayKnowCluster = false
-        // The next request may have only just arrived. An earlier start time would overstate how long its lease is
-        // valid.
+        // Count the next request from now. It may have only just arrived, and an earlier time would overstate how long
+        // its lease is valid.
         connections[id.slot].requestBeganAt = driver.hasInput(id) ? now : nil
         return true
     }

@@ -23,7 +23,8 @@ extension GatewayCore {
                 || connections[id.slot].parser.isInBody)
     }
 
-    /// Whether a connection waits for more than its turn: its client has to read, or checks of callers have to end.
+    /// Whether a connection cannot continue even when its turn comes. Either its client must first read the queued
+    /// output, or its owner has no room for another check of a caller.
     func isBlocked(_ id: ConnectionID) -> Bool {
         guard isCurrent(id) else { return false }
         if driver.queuedBytes(for: id) > Self.highWatermark { return true }
@@ -48,9 +49,11 @@ extension GatewayCore {
                 queue[lane(of: id)].append(id, of: connections[id.slot].owner.account(for: .work))
             }
         }
-        // Health probes are strangers, and must not starve. But an attacker with many addresses must not delay holders.
+        // Serve strangers first, but only for an eighth of the turn. Health probes are strangers, and must not starve.
+        // The limit keeps an attacker with many addresses from delaying holders.
         serve(.strangers, maxWork: HTTPLimits.workPerTurn / 8, now)
-        // Large renewals could use up an owner's share in every turn.
+        // In every eighth turn, serve the other connections before those of holders. Otherwise large renewals could use
+        // up an owner's share in every turn.
         queue.turnCount += 1
         if queue.turnCount.isMultiple(of: 8) { serve(.others, now) }
         serve(.holders, now)
@@ -84,7 +87,8 @@ extension GatewayCore {
         }
     }
 
-    /// Looks for an owner with many connections in the queue. One that is found twice in a row is named in a notice.
+    /// Looks for an owner with many connections in the queue. If two checks in a row find the same owner, prepares a
+    /// notice for the log that names it.
     /// - Complexity: O(connections)
     mutating func findFlood(_ now: MonotonicTime) {
         let previous = flood.suspect.take()
@@ -110,10 +114,10 @@ extension GatewayCore {
             + "\(counts.usage(of: largest)) HTTP connections, and has to wait"
     }
 
-    /// Returns a message for the log that names who is being throttled.
+    /// Returns the notice for the log that names a throttled caller, and clears it. Nil if there is no notice.
     package mutating func takeThrottledNotice() -> String? { flood.notice.take() }
 
-    /// The search for a caller that floods the gateway.
+    /// The state of the search for a caller that floods the gateway.
     struct Flood {
         static var minConnections: Int { 64 }
         static var noticeInterval: Nanoseconds { .seconds(10) }
@@ -148,16 +152,21 @@ extension GatewayCore {
         shares.set(units, of: resource, in: &connections[id.slot])
     }
 
-    /// Returns what a connection has of a resource.
+    /// Frees the units of a resource that a connection has taken.
     mutating func release(_ resource: GatewayShares.Resource, of id: ConnectionID) {
         shares.set(0, of: resource, in: &connections[id.slot])
     }
 
     // MARK: Connections
 
-    /// Closes the longest idle connection of the strangers, or of the caller with the most. Otherwise one client could
-    /// lock out all others and the health probes. Strangers keep a sixteenth, because every credential begins as one.
-    /// Returns false if no connection qualifies, and always without TLS.
+    /// Makes room for a new connection by closing another one. Otherwise one client could lock out all others and the
+    /// health probes.
+    ///
+    /// It closes the connection that has been idle longest among those of the strangers. If the strangers have at most
+    /// a sixteenth of the limit, it chooses among those of the caller with the most connections instead, provided that
+    /// this caller has more. Strangers are protected because a client with a credential is a stranger until it is
+    /// checked.
+    /// - Returns: False if no connection qualifies, and always without TLS.
     /// - Complexity: O(connections)
     mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {
         guard settings.policy.isEncrypted else { return false }

@@ -5,14 +5,16 @@ internal import LeaseholdWire
 
 /// Event streams.
 extension GatewayCore {
-    /// A client with more unread events is disconnected. It can continue after the last event that it has read.
+    /// The limit on the unread events of a stream, in bytes. A client above it is disconnected, and can resume after
+    /// the last event that it has read.
     private static var maxUnreadBytes: Int { 4 << 20 }
 
     private static var tooManyStreams: HTTPError {
         HTTPError(.overloaded, "this server has too many event streams")
     }
 
-    /// With heartbeats but no events, a client would take a node that is cut off for a quiet cluster.
+    /// The error that ends a stream when the gateway reaches no leader. If the stream went on with only heartbeats, its
+    /// client would think that nothing happens in the cluster.
     static var streamIsCutOff: ErrorReport {
         ErrorReport(.notReady, "this server reaches no leader; continue at another one, after the last position")
     }

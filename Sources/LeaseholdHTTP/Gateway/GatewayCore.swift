@@ -21,39 +21,41 @@ package struct GatewayCore {
     var connections: [GatewayConnection] = []
     var shares: GatewayShares
     var connectionCount: Int { shares[.connections].used }
-    /// The calls with ``CallChannel/isBlocking``.
+    /// The number of calls with ``CallChannel/isBlocking``.
     var blockingCount = 0
-    /// The connections with an event stream.
+    /// The number of connections with an event stream.
     var streamCount = 0
     private var probe = LeaderProbe()
-    /// No blocking call has waited too long for a leader before this.
+    /// The earliest time of the next search for blocking calls that have waited too long for a leader.
     private var nextBlockingCheck = MonotonicTime.zero
     private var isStopping = false
-    /// Indexed like the clients of the driver.
+    /// For each client, the connections that wait for it. Indexed like the clients of the driver.
     var clients = [WaitingConnections()]
     var identities: IdentityTable
     /// Clients that were shut down in this turn. Their last events arrive in the next one.
     var removedClients: [Int] = []
     /// Indices of clients that can be used again.
     var freeClients: [Int] = []
-    /// The connections that have requests to continue, each once. Some may have ended.
+    /// The connections that have requests to continue. Each appears at most once, and may have ended since it was
+    /// queued.
     var queue = GatewayQueue()
-    /// The connections that are served first. The driver says whether it keeps up with them.
+    /// The connections of holders, which are served first. The driver records here whether it keeps up with them.
     package var holders = HolderPriority()
     var flood = Flood()
     /// The bytes of one response.
     var output: [UInt8] = []
 
-    /// No timer of a call ends before this.
+    /// When the timers of calls are checked next.
     var nextTimer = MonotonicTime.never
     private var nextCheck = MonotonicTime.zero
     private var checkCount = 0
 
     /// The client with the identity of the gateway itself.
     package static var ownClient: Int { 0 }
-    /// The output of one connection. The longest response is a list whose values need escape sequences.
+    /// The limit on the queued output of one connection. It fits the longest response: a list whose values need escape
+    /// sequences.
     package static var maxOutputBytes: Int { 16 << 20 }
-    /// The queued output of a connection above which its next request waits.
+    /// While a connection has more queued output than this, its next request waits.
     package static var highWatermark: Int { 256 << 10 }
     /// How often timeouts are checked.
     private static var checkInterval: Nanoseconds { .seconds(1) }
@@ -71,8 +73,8 @@ package struct GatewayCore {
 
     // MARK: The turn
 
-    /// Whether requests wait for a later turn. They can continue once their client has read its responses, so the
-    /// driver sends its output before it reads ``deadline``.
+    /// Whether requests wait for a later turn. If so, the driver must send its output before it reads ``deadline``,
+    /// because some of these requests wait only for that output to leave.
     package var hasUnfinishedRequests: Bool { !queue.isEmpty }
 
     /// When the next turn is due.
@@ -84,7 +86,8 @@ package struct GatewayCore {
 
     /// Handles the results of requests and the events of watches.
     ///
-    /// This is the first step of a turn: a caller that has disconnected in the same turn may have got a lease.
+    /// Call it first in a turn, before reporting closed connections. A caller that has disconnected in this turn may
+    /// have got a lease, which the gateway then has to release.
     /// - Parameter used: The clients that took part in the turn.
     package mutating func handleClientEvents(_ events: [ClientEvent], used: [Int], _ now: MonotonicTime) {
         let finishedClients = exchange(&removedClients, with: [])
@@ -122,7 +125,8 @@ package struct GatewayCore {
         return HTTPError(.notReady, message)
     }
 
-    /// A node knows whether it is ready, so its gateway probes only for callers that wait or follow events.
+    /// When the next probe for the leader is due. A gateway in a node probes only while callers wait or follow events,
+    /// because the node already knows whether it is ready.
     private var probeDeadline: MonotonicTime {
         !isStopping && (!settings.isInNode || blockingCount + streamCount > 0) ? probe.deadline : .never
     }
@@ -164,13 +168,14 @@ package struct GatewayCore {
 
     // MARK: Timeouts
 
-    /// Whether a stream that began at a time has been without a leader for too long.
+    /// Whether the gateway has reached no leader for too long, counting only the time since a stream began at `start`.
     private func isCutOff(since start: MonotonicTime, _ now: MonotonicTime) -> Bool {
         guard let unansweredSince = probe.unansweredSince else { return false }
         return now - max(unansweredSince, start) >= HTTPLimits.leaderlessWait
     }
 
-    /// Ends connections that have taken too long.
+    /// Runs the periodic checks: removes idle clients, retires connections with expiring certificates, sends
+    /// heartbeats, and ends connections that have timed out.
     /// - Complexity: O(connections)
     private mutating func check(_ now: MonotonicTime) {
         nextCheck = now + Self.checkInterval

@@ -4,18 +4,19 @@ package import LeaseholdWire
 
 /// What a ``GatewayCore`` needs from its process: connections, clocks, random numbers, and a loop for its clients.
 ///
-/// A driver decides nothing. One uses the kernel's sockets, and another one belongs to the simulator.
+/// A driver makes no decisions. The driver of the server uses the kernel's sockets, and the simulator has a driver of
+/// its own.
 package protocol GatewayDriver: AnyObject {
     // MARK: Clients of the cluster
 
     /// The client at an index. Call ``scheduleTurn(of:)`` after each change.
     subscript(client: Int) -> ClientCore { get set }
     /// Runs a client at the next unused index, or in place of one that has shut down.
-    /// - Parameter proof: For whom the client acts. Nil: for the gateway itself.
+    /// - Parameter proof: The proof of the identity for which the client acts. Nil for the gateway's own client.
     func start(_ core: ClientCore, at client: Int, as proof: IdentityProof?)
     /// Lets a client take part in the next turn.
     func scheduleTurn(of client: Int)
-    /// Why the last connection to a node could not be protected, or which name does not resolve.
+    /// Why the last dial to a node has failed, if its connection could not be secured or its name did not resolve.
     var dialFailure: String? { get }
 
     // MARK: Connections of HTTP clients
@@ -42,14 +43,15 @@ package protocol GatewayDriver: AnyObject {
     /// - Throws: 401 if the client has shown no valid certificate.
     func identity(of id: ConnectionID) throws(HTTPError) -> Identity
 
-    /// When that certificate is valid.
+    /// The period of validity of the client's certificate.
     func validity(of id: ConnectionID) -> CertificateValidity?
-    /// The owner of the certificate of a connection, if that has expired. It proves nothing.
+    /// The identity in the client's certificate, if that certificate has expired. Use it only for reports, because an
+    /// expired certificate proves nothing.
     func expiredIdentity(of id: ConnectionID) -> Identity?
 
     // MARK: The process
 
-    /// The wall clock, for people.
+    /// The wall-clock time, for timestamps and for warnings about certificates.
     var wallTime: WallTime { get }
     /// Whether the node in this process is ready.
     var isNodeReady: Bool { get }
@@ -59,9 +61,9 @@ package protocol GatewayDriver: AnyObject {
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash
     /// The metrics of the process, and of its node if it has one.
     func processMetrics() -> MetricsPage
-    /// Records a caller without a valid identity or without any right. It must not block.
+    /// Records that a caller was refused, for example because it has no valid identity or no rights. It must not block.
     func reportRefusal(of address: String, _ reason: String)
 
-    /// Records what a caller with an identity suffers. It must not block.
+    /// Records a problem of a known identity, such as a refusal or an expiring certificate. It must not block.
     func report(_ trouble: ClientTrouble)
 }

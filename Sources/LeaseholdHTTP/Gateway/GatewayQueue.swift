@@ -1,6 +1,6 @@
 internal import LeaseholdBase
 
-/// The connections of a gateway that have requests to continue. A turn never looks at all of them.
+/// The connections of a gateway that have requests to continue. The queue spares a turn from scanning all connections.
 struct GatewayQueue {
     enum Lane: Int {
         /// Clients whose identity is not verified.
@@ -15,7 +15,7 @@ struct GatewayQueue {
 
     /// Connections that get their lane at the start of the next turn.
     var arrivals = Deque<ConnectionID>()
-    /// Connections that wait for more than their turn.
+    /// Connections that cannot continue until their client reads its output, or until checks of callers end.
     var blocked = Deque<ConnectionID>()
     var turnCount = 0
     private var lanes = [ConnectionTurns](repeating: ConnectionTurns(), count: 3)
@@ -34,7 +34,8 @@ struct GatewayQueue {
         hasUnblocked || (0..<min(blocked.count, Self.blockedPerTurn)).contains { !isBlocked(blocked[$0]) }
     }
 
-    /// Lets the connections arrive again that have been blocked longest.
+    /// Moves the connections that have been blocked longest back to ``arrivals``, so that this turn examines them
+    /// again.
     mutating func retryBlocked() {
         for _ in 0..<min(blocked.count, Self.blockedPerTurn) { if let id = blocked.popFirst() { arrivals.append(id) } }
     }

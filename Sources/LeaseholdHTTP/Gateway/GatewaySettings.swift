@@ -30,16 +30,16 @@ package struct GatewaySettings: Sendable {
         var client = ClientConfiguration(endpoints: endpoints)
         client.requestTimeout = requestTimeout
         client.trustsWatchPositions = false
-        // The multiplexer has one budget for all clients.
+        // The client gets no budget of its own for watch events, because the multiplexer has one for all clients.
         client.watchedBytesPerTurn = 0
         client.prefersLeader = true
         client.surveysEndpoints = true
         client.failsDuringOutage = true
-        // That is its own node, which announces the successor of a frozen leader.
+        // In a node, the first endpoint is that node. It announces the new leader if the old leader freezes.
         client.beginsAtFirstEndpoint = isInNode
         client.callerTTL = HTTPLimits.survivingTTL
-        // One request for each connection, and the probe for the leader.
-        // Some requests outlast their connections.
+        // Allow one request for each connection, as many again for requests that outlive their connections, and the
+        // probe for the leader.
         client.maxConcurrentRequests = 2 * maxConnections + HTTPLimits.refusedConnections + 1
         return ClientCore(configuration: client, instance: ClientInstance(instance), seed: seed, now: now)
     }

@@ -1,19 +1,21 @@
 internal import LeaseholdBase
 internal import LeaseholdWire
 
-/// Who pays for what a connection uses.
+/// The party whose shares a connection uses.
 enum ConnectionOwner {
-    /// A port without TLS cannot tell its callers apart, so they may use everything.
+    /// Any client of a port without TLS. That port cannot tell its callers apart, so they may use the whole of each
+    /// resource.
     case anonymous
-    /// A client whose identity is not verified, by its host.
+    /// A client whose identity is not verified. The payload stands for its host.
     case stranger(FairShare.Owner)
     /// A certificate, or a credential that the cluster has accepted.
     case caller(FairShare.Owner)
 
-    /// All strangers together. An attacker can have many addresses.
+    /// The account that all strangers share. With an account for each host, an attacker with many addresses would get
+    /// many shares.
     static var strangers: FairShare.Owner { FairShare.Owner(number: 1) }
 
-    /// The owner of a resource.
+    /// The account that is charged when this owner uses a resource.
     func account(for resource: GatewayShares.Resource) -> FairShare.Owner {
         switch self {
         case .anonymous: FairShare.Owner(number: 0)
@@ -39,7 +41,7 @@ struct GatewayShares {
         case streams
         /// Calls that collect several pages for one response. Each can take 8 MiB.
         case lists
-        /// The bytes that clients have not read, as last measured.
+        /// The bytes of output that clients have not read, as last measured.
         case output
     }
 
@@ -57,7 +59,9 @@ struct GatewayShares {
     private var guaranteedWork = FairShare(capacity: 0)
     private let hash: SeededHash
 
-    /// - Parameter seed: A secret, so that no caller can choose the share of another.
+    /// Creates shares of which nothing is used.
+    /// - Parameter seed: The secret seed of the hash that maps callers to accounts. It keeps a caller from choosing a
+    ///   name that maps to another caller's account.
     init(maxConnections: Int, seed: UInt64) {
         hash = SeededHash(seed: seed)
         shares = Resource.allCases.map { resource in
@@ -95,7 +99,8 @@ struct GatewayShares {
         let account = owner.account(for: resource)
         switch owner {
         case .anonymous: return self[resource].used + units <= self[resource].capacity
-        // However many others wait, a caller gets one step in each turn. Only administrators can add callers.
+        // A caller always gets its first step of a turn and its first check, however many others wait. An attacker
+        // cannot multiply this allowance, because only administrators can add callers.
         case .caller where (resource == .work || resource == .checks) && self[resource].usage(of: account) == 0:
             return true
         case .caller where resource == .work && self[.work].usage(of: account) < guaranteedWork.usage(of: account):
@@ -104,7 +109,7 @@ struct GatewayShares {
         }
     }
 
-    /// Replaces what a connection has of a resource, even beyond the share of its owner.
+    /// Sets how many units of a resource a connection uses, even if that exceeds the share of its owner.
     mutating func set(_ units: Int, of resource: Resource, in connection: inout GatewayConnection) {
         let (old, account) = (connection.holdings[resource], connection.owner.account(for: resource))
         guard old.units != units || units > 0 && old.owner != account else { return }
@@ -121,8 +126,8 @@ struct GatewayShares {
     /// Whether this turn has done any work for an owner.
     func hasWorked(for owner: ConnectionOwner) -> Bool { self[.work].usage(of: owner.account(for: .work)) > 0 }
 
-    /// Guarantees the work of one renewal in this turn. Otherwise a tenant with large requests would make the renewals
-    /// of others queue in the gateway, where no ``OverloadDetector`` sees them.
+    /// Guarantees an owner the work of one more renewal in this turn. Otherwise a tenant with large requests would make
+    /// the renewals of others queue in the gateway, where no ``OverloadDetector`` sees them.
     mutating func guaranteeRenewal(to owner: ConnectionOwner) {
         guaranteedWork.take(HTTPLimits.workPerRenewal, for: owner.account(for: .work))
     }
@@ -130,6 +135,6 @@ struct GatewayShares {
     /// Ends the guarantees of this turn.
     mutating func endTurn() { guaranteedWork.releaseAll() }
 
-    /// Gives all owners the work of a new turn.
+    /// Resets the work that each owner has used, at the start of a turn.
     mutating func beginTurn() { shares[Resource.work.rawValue].releaseAll() }
 }

@@ -8,7 +8,7 @@ package import LeaseholdWire
 package struct IdentityTable: Sendable {
     private struct Entry {
         let identity: PresentedIdentity
-        /// The calls and event streams in progress.
+        /// The number of calls and event streams in progress.
         var useCount = 0
         var lastUsedAt: MonotonicTime
         /// The neighbors in the list of unused clients.
@@ -19,7 +19,7 @@ package struct IdentityTable: Sendable {
     private let capacity: Int
     /// Indexed by the client.
     private var entries: [Entry?] = []
-    /// Never iterated.
+    /// The index of each identity's client. Never iterated.
     private var clientByIdentity: [PresentedIdentity: Int] = [:]
     private var oldest: Int?
     private var newest: Int?

@@ -8,13 +8,14 @@ struct LeaderProbe {
     /// A gateway is ready for this long after it has sent a probe that was answered.
     private static let validity = Nanoseconds.seconds(2)
     private static let interval = Nanoseconds.milliseconds(500)
-    /// A client retries within this time, so a probe that has none left is replaced at once.
+    /// The timeout of a probe. The client retries during this time. It is longer than the interval, so the next probe
+    /// follows at once after a timeout.
     private static let timeout = Nanoseconds.seconds(2)
 
     private var inFlight: (handle: RequestHandle, sentAt: MonotonicTime)?
     private var nextAt = MonotonicTime.zero
     private var readyUntil = MonotonicTime.zero
-    /// When the first probe was sent after which none was answered.
+    /// When the oldest probe since the last answer was sent. Nil if the last probe was answered.
     private(set) var unansweredSince: MonotonicTime?
 
     var deadline: MonotonicTime { inFlight == nil ? nextAt : .never }

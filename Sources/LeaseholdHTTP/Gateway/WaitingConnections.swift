@@ -3,12 +3,14 @@ internal import LeaseholdClientCore
 
 /// The HTTP connections that wait for one client core.
 struct WaitingConnections {
-    /// The connections that wait for a request. A slot is not enough as a key: the core reuses that of an abandoned
-    /// request before its result is handled. Never iterated.
+    /// The connection that waits for each request. Never iterated.
+    ///
+    /// The key is the whole handle, because the core reuses the slot of an abandoned request before its result is
+    /// handled.
     private var requests: [RequestHandle: ConnectionID] = [:]
-    /// The connections that follow a watch, indexed by its slot.
+    /// The connection that follows each watch, indexed by the slot of the watch.
     private(set) var watches: [(handle: WatchHandle, connection: ConnectionID)?] = []
-    /// Why the nodes no longer accept the caller, if so.
+    /// Why the nodes no longer accept the caller. Nil while they accept it.
     var refusal: HTTPError?
     /// The identity of the caller, once the cluster has confirmed one of its renewals.
     var holder: Identity?
@@ -25,7 +27,7 @@ struct WaitingConnections {
     /// Records that nobody follows a watch any more.
     mutating func forget(_ watch: WatchHandle) { watches[Int(watch.slot)] = nil }
 
-    /// Returns the connection that waits for a result, and forgets that it does. Nil if there is none.
+    /// Removes and returns the connection that waits for the result in an effect. Nil if there is no such connection.
     mutating func takeConnection(waitingFor effect: ClientEffect) -> ConnectionID? {
         guard case .completed(let handle, _) = effect else { return nil }
         return requests.removeValue(forKey: handle)

@@ -3,11 +3,20 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// Decides whether this node abstains from elections, because another one knows a later state than its directory.
+/// Decides whether this node abstains from elections, because another node knows a later state than this node's
+/// directory.
 ///
-/// A node cannot see that its own disk was rolled back. So after a start it waits until each declared name has answered
-/// or failed. One objection suspends it for the life of its process. That needs less proof than a withdrawal, because
-/// it is not stored, and because the node still follows a leader: the others can elect one without it.
+/// A node cannot see that its own disk was rolled back, or that a restore has replaced its cluster. Another node has to
+/// tell it, with an *objection*. So after a start, the node abstains until each declared node has answered or failed,
+/// for at most ``maxStartWait``.
+///
+/// One objection that counts *suspends* the node: it neither votes nor leads. ``update(reports:_:)`` decides again at
+/// each check which objection counts, and the suspension ends when none does. That happens, for example, if the sender
+/// turns out to be removed, blocked or rolled back itself, or if a restore turns out to be a mistake. Objections are
+/// not stored, so a restart forgets them.
+///
+/// A suspension needs less proof than a withdrawal, because it can end, and because the node still follows a leader
+/// that the other nodes elect.
 struct Objections: Sendable {
     struct Objection: Sendable {
         enum Reason: Sendable {

@@ -4,8 +4,8 @@ internal import LeaseholdWire
 
 /// Shared connections and their channels.
 ///
-/// No client can end a shared connection that others use. A connection does once what concerns all of
-/// its channels: it dials, checks that the node is alive, and learns of a new leader.
+/// No client can end a shared connection that others use. The shared connection dials, checks that the node is alive,
+/// and learns of a new leader. It does this once for all of its channels.
 extension ClientMultiplexer {
     // MARK: Shared connections
 
@@ -35,7 +35,8 @@ extension ClientMultiplexer {
         return unused
     }
 
-    /// Dials, times out, opens channels and pings, as far as that is due.
+    /// Does the work that is due on a shared connection: begins a dial, handles a timeout, opens channels, or sends a
+    /// ping.
     mutating func maintain(_ carrier: Int, _ now: MonotonicTime, hasPolled: Bool) {
         switch (carriers[carrier].state, now >= carriers[carrier].deadline) {
         case (.idle, true):
@@ -63,7 +64,8 @@ extension ClientMultiplexer {
             guard let connection else { return handleDisconnection(of: carrier, now) }
             carriers[carrier].state = .handshaking(connection, until: until)
             carriers[carrier].resolvedName = resolved
-            // With the instance of the own client, this connection would get the notices of its grants.
+            // Use another instance than the gateway's own client. Otherwise the node would send the notices of that
+            // client's grants over this connection.
             let hello = ClientHello(instance: ClientInstance(~cores[GatewayCore.ownClient].instance.rawValue))
             return send(over: connection) { hello.encodeFrame(into: &$0) }
         }
@@ -76,7 +78,10 @@ extension ClientMultiplexer {
         handleDisconnection(of: carrier, now)
     }
 
-    /// Ends the channels of a connection. Their clients do not learn why: a refusal of the gateway is none of theirs.
+    /// Ends the channels of a shared connection, and fails the dials that wait for it.
+    ///
+    /// The clients do not learn the reason. If the node has refused the gateway, they must not conclude that it has
+    /// refused their own identities.
     /// - Complexity: O(channels) if the connection was open.
     mutating func handleDisconnection(of carrier: Int, _ now: MonotonicTime) {
         if case .open = carriers[carrier].state {
@@ -90,14 +95,15 @@ extension ClientMultiplexer {
         }
     }
 
-    /// Whether the client of a dial still waits for it. One that has shut down may never have another turn.
+    /// Whether the client that asked for a dial still waits for it. That client may have shut down without cancelling
+    /// the dial, and another client may have its index.
     private func isWanted(_ dial: SharedConnection.Dial) -> Bool {
         clients[dial.client].generation == dial.generation && cores[dial.client].isDialing(dial.endpoint)
     }
 
     // MARK: Channels
 
-    /// Gives channels to the clients that have waited longest, as many as may be in their handshake.
+    /// Opens channels for the clients that have waited longest, up to the limit on concurrent handshakes.
     private mutating func openChannels(on carrier: Int, _ now: MonotonicTime) {
         var count = 0
         while count < carriers[carrier].dials.count, carriers[carrier].handshakeCount < SharedConnection.maxHandshakes {
@@ -124,14 +130,15 @@ extension ClientMultiplexer {
         id.slot < channels.count && channels[id.slot].id == id && channels[id.slot].state != .closed ? id.slot : nil
     }
 
-    /// Moves a channel to a state after its handshake.
+    /// Marks a channel as open or closed. If it was still in its handshake, another handshake may now begin.
     private mutating func advance(channel slot: Int, to state: Channel.State) {
         if channels[slot].state != .open { carriers[channels[slot].carrier].handshakeCount -= 1 }
         channels[slot].state = state
         if state == .closed { freeChannels.append(slot) }
     }
 
-    /// Sends the frames of a client, except its pings.
+    /// Sends the frames of a client over its channel. Pings are not sent, but wait for the next ping of the shared
+    /// connection.
     mutating func send(_ frames: RawSpan, overChannel id: ConnectionID) {
         guard let slot = slot(of: id), let connection = carriers[channels[slot].carrier].connection else { return }
         var rest = frames
@@ -151,7 +158,7 @@ extension ClientMultiplexer {
         }
     }
 
-    /// Ends a channel for its client.
+    /// Closes a channel at the request of its client.
     mutating func closeChannel(_ id: ConnectionID, _ now: MonotonicTime) {
         guard let slot = slot(of: id) else { return }
         if channels[slot].state != .unsent, let connection = carriers[channels[slot].carrier].connection {
@@ -161,8 +168,8 @@ extension ClientMultiplexer {
         if isUnusedDuplicate(channels[slot].carrier) { disconnect(channels[slot].carrier, now) }
     }
 
-    /// Whether a connection has no channels, and another lane leads to the same node. Only a new connection lets this lane
-    /// reach another node.
+    /// Whether a shared connection has no channels, and another lane leads to the same node. Such a connection is
+    /// closed, because only a new connection can take its lane to another node.
     /// - Complexity: O(channels) for a duplicate.
     private func isUnusedDuplicate(_ carrier: Int) -> Bool {
         let own = carriers[carrier]
@@ -203,7 +210,8 @@ extension ClientMultiplexer {
         return bytes.byteCount
     }
 
-    /// Returns the length of the frame, with the bytes of its channel. Nil if it is incomplete.
+    /// Handles the first frame in the input of a shared connection.
+    /// - Returns: The length of the frame, including the channel data that follows it. Nil if either is incomplete.
     private mutating func handleFirstFrame(in bytes: RawSpan, on carrier: Int, _ now: MonotonicTime)
         throws(ByteDecodingError) -> Int?
     {
@@ -249,7 +257,7 @@ extension ClientMultiplexer {
         if carriers[carrier].recordAnswer(frames, now: now) { disconnect(carrier, now) }
     }
 
-    /// Answers the pings of clients.
+    /// Handles the pong of a shared connection, and answers the pings of clients that waited for it.
     private mutating func handlePong(_ pong: Pong, on carrier: Int, _ now: MonotonicTime) {
         var frame: [UInt8] = []
         for (channel, correlation) in carriers[carrier].endPing(leader: pong.leader, now: now) {

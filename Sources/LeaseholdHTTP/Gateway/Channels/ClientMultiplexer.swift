@@ -17,8 +17,8 @@ package import LeaseholdWire
 package struct ClientMultiplexer {
     /// What the driver does next.
     package enum Effect: Equatable {
-        /// Connect, and report the result with the tag. A shared connection carries credentials: report a failure if
-        /// others could read it. Of the addresses of a name, try those in `avoiding` last.
+        /// Connect, and report the result with the tag. If the address is a name, try its addresses in `avoiding` last.
+        /// A shared connection carries credentials, so report a failure if others could read it.
         case dial(tag: UInt64, address: String, avoiding: [String], node: NodeID?, isShared: Bool)
         case cancelDial(tag: UInt64)
         /// Send these bytes of ``ClientMultiplexer/outgoing``.
@@ -33,14 +33,15 @@ package struct ClientMultiplexer {
         let generation: Int
         /// How many effects of the core have been performed in this turn.
         var performedEffects = 0
-        /// Whether the client is in the queue of those whose events wait.
+        /// Whether the client is in the queue of clients with undelivered watch events.
         var isWatchQueued = false
     }
 
     struct Channel {
         enum State { case unsent, handshaking, open, closed }
 
-        /// The connection that its client sees. The raw value is the number of the channel.
+        /// The ID under which the client knows this channel as a connection. Its raw value is the number of the
+        /// channel.
         let id: ConnectionID
         let client: Int
         /// The index of the shared connection.
@@ -49,7 +50,8 @@ package struct ClientMultiplexer {
         var unacknowledgedBytes = 0
     }
 
-    /// The limit on shared connections. An address has one for each node that clients expect there, and one for any node.
+    /// The limit on shared connections. An address has one connection for each node that clients expect there, and one
+    /// for clients that accept any node.
     package static var maxSharedConnections: Int { 2 * ClientLimits.endpoints }
     /// The limit on all connections.
     package static var maxConnections: Int { maxSharedConnections + ClientLimits.endpoints }
@@ -75,14 +77,15 @@ package struct ClientMultiplexer {
     var channels: [Channel] = []
     var freeChannels: [Int] = []
     var lastDialTag: UInt64 = 0
-    /// The cluster of all clients: that of the gateway's node, or the one that a survey has chosen. Nil until then.
+    /// The cluster that all clients use: that of the gateway's node, or the one that a survey has chosen. Nil until it
+    /// is known.
     package private(set) var cluster: ClusterID?
     private var isPinned = false
     /// See ``ClientCore/surveyAddresses(_:)``. The driver updates them while ``cluster`` is nil.
     package var surveyAddresses: [[String]]
     private var ownDials: [(tag: UInt64, endpoint: EndpointID)] = []
     private var ownConnections: [ConnectionID] = []
-    /// The clients whose events wait, the next one first.
+    /// The clients with undelivered watch events, in the order in which they are served.
     private var watchQueue = Deque<Int>()
     private let watchedBytesPerTurn: Int
     /// How many more bytes of events this turn may read.
@@ -98,7 +101,8 @@ package struct ClientMultiplexer {
 
     /// Makes all clients use the cluster of the gateway's node, and no other. The driver calls this before each run.
     ///
-    /// The endpoints come from the node's list, which may name a machine of another cluster. So they must not decide.
+    /// The clients must not choose a cluster by their endpoints. These come from the node's list, which may name a
+    /// machine of another cluster.
     /// - Parameter nodeCluster: Uninitialized while the node is starting or empty. The gateway then serves no cluster.
     package mutating func pin(to nodeCluster: ClusterID) {
         isPinned = true
@@ -151,7 +155,8 @@ package struct ClientMultiplexer {
         events.removeAll(keepingCapacity: true)
         watchAllowance = watchedBytesPerTurn
         for client in usedClients {
-            // Calls since the last turn may have had effects at once, for example an abandoned request.
+            // Perform the remaining effects before clearing them. A call since the last turn may have added some, for
+            // example by abandoning a request.
             performEffects(of: client, now)
             cores[client].clearEffects()
             clients[client].performedEffects = 0
@@ -181,7 +186,7 @@ package struct ClientMultiplexer {
         }
     }
 
-    /// Spends the budget of the turn on the clients whose events wait, in round-robin order.
+    /// Delivers waiting watch events to the clients in round-robin order, until the budget of the turn is spent.
     private mutating func deliverWatchEvents(_ now: MonotonicTime) {
         while watchAllowance > 0, let client = watchQueue.popFirst() {
             watchAllowance -= cores[client].deliverWatchEvents(atMost: watchAllowance, now: now)
@@ -209,11 +214,11 @@ package struct ClientMultiplexer {
             clients[client].performedEffects += 1
             switch effect {
             case .completed, .leaseChanged, .watchUpdated: events.append((client, effect))
-            // After a restore, the clients of further identities begin in the new cluster.
+            // Follow a client to a restored cluster, so that clients that start later begin there too.
             case .clusterChanged(let old, let new): if old == cluster, !isPinned { cluster = new }
             case _ where client == Self.own: performOwnEffect(effect)
             case .dial(let endpoint, let address): requestChannel(to: address, for: endpoint, of: client, now)
-            // The dial is skipped when its turn comes.
+            // Nothing to do: `openChannels` skips a dial that its client no longer waits for.
             case .cancelDial: break
             case .send(let channel, let range):
                 let bytes = cores[client].context.outgoing
@@ -278,7 +283,7 @@ package struct ClientMultiplexer {
         cores[Self.own].connected(endpoint, connection, resolved: resolved, now: now)
     }
 
-    /// Reports the bytes of a connection that were not consumed before, and returns how many are consumed now.
+    /// Handles the unconsumed input of a connection, and returns how many bytes it has consumed.
     package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: MonotonicTime) -> Int {
         if let carrier = carrier(using: connection) { return receive(bytes, on: carrier, now) }
         defer { scheduleAfterInput(Self.own) }

@@ -2,7 +2,8 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdWire
 
-/// A connection to a node that carries the channels of many clients. The entry outlives its connections.
+/// A connection to a node that carries the channels of many clients. The value remains when the connection closes, and
+/// is used for the next dial.
 struct SharedConnection {
     enum State {
         /// No dial begins before this time.
@@ -15,7 +16,7 @@ struct SharedConnection {
     /// A client that waits for a channel. It may have given up since.
     struct Dial {
         let client: Int
-        /// Tells the client from a later one with the same index.
+        /// Distinguishes the client from a later client with the same index.
         let generation: Int
         let endpoint: EndpointID
     }
@@ -23,40 +24,43 @@ struct SharedConnection {
     /// The ping of a client, which the multiplexer answers.
     typealias ChannelPing = (channel: ConnectionID, correlation: CorrelationID)
 
-    /// Channels whose hello is not answered. A node admits several times as many, so several gateways can share a
-    /// certificate.
+    /// The limit on channels whose hello has no answer yet. A node admits several times as many for one certificate, so
+    /// several gateways can share a certificate.
     static let maxHandshakes = 64
     /// How long a dial and its handshake may take. After a failed dial, they may take twice as long.
     private static let dialTimeout = Nanoseconds.seconds(1)
-    /// The delay after a failure, for each failure in a row, up to four.
+    /// The delay before the next dial. It is multiplied by the number of consecutive failures, but at most by four.
     private static let redialDelay = Nanoseconds.milliseconds(50)
     /// How long a node may be silent after a ping. A dead connection must be replaced in time for a renewal.
     private static let silenceTimeout = HTTPLimits.survivingTTL / 4
     /// How long the answer to a ping may take while other frames arrive.
     private static let pingTimeout = Nanoseconds.seconds(3)
-    /// How long a node behind a load balancer may know no leader, before the next connection tries another one.
+    /// How long a node behind a load balancer may know no leader. After that, the gateway reconnects to reach another
+    /// node.
     private static let leaderlessTimeout = Nanoseconds.seconds(1)
-    /// How long such a node may fail all channels, although it names a leader.
+    /// How long a node behind a load balancer may fail all requests, although it names a leader. After that, the
+    /// gateway reconnects too.
     private static let failureTimeout = Nanoseconds.seconds(2)
-    /// Failures that are further apart are unrelated.
+    /// The longest time between two failures that count as one series.
     private static let failureGap = Nanoseconds.seconds(10)
 
     let address: String
     /// See ``ClientCore/lane(of:)``.
     let lane: Int
-    /// Where the newest connection has led, if the address is a name.
+    /// The result of resolving the address for the newest connection, if the address is a name.
     var resolvedName: ResolvedName?
     /// The node that must answer. Nil: any node.
     let expectedNode: NodeID?
     /// Whether the next connection to the address may reach another node.
     private(set) var mayChangeNodes: Bool
     var state = State.idle(until: .zero)
-    /// Oldest first.
+    /// The clients that wait for a channel, oldest first.
     var dials: [Dial] = []
     var handshakeCount = 0
     /// The pings of clients that the next ping of the connection answers.
     var waitingPings: [ChannelPing] = []
-    /// Whether a channel was opened since the last ping. Its client may have given up on the previous one.
+    /// Whether a channel was opened since the last ping. The connection is then tested with a ping, because the client
+    /// may have given up its previous channel when the node did not answer.
     var needsPing = false
     private var ping: (covered: [ChannelPing], sentAt: MonotonicTime, expiresAt: MonotonicTime)?
     private var failures = 0
@@ -64,7 +68,7 @@ struct SharedConnection {
     private var isRedial = false
     private(set) var lastNode: NodeID?
     private var leaderlessSince: MonotonicTime?
-    /// The first and the last time that the node has failed a channel since it served one.
+    /// The times of the first and the last failure since the node last served a channel.
     private var failing: (since: MonotonicTime, last: MonotonicTime)?
 
     init(address: String, lane: Int, expectedNode: NodeID?, mayChangeNodes: Bool) {
@@ -114,7 +118,7 @@ struct SharedConnection {
 
     // MARK: Liveness
 
-    /// Returns whether a ping has to be sent now, and records it. One is in flight at a time.
+    /// Records a new ping if one is needed, and returns whether the caller must send it. At most one ping is in flight.
     mutating func beginPing(now: MonotonicTime) -> Bool {
         guard ping == nil, needsPing || !waitingPings.isEmpty else { return false }
         (ping, needsPing) = ((exchange(&waitingPings, with: []), now, now + Self.silenceTimeout), false)
@@ -136,7 +140,8 @@ struct SharedConnection {
         leaderlessSince = leader.node == nil ? leaderlessSince ?? now : nil
     }
 
-    /// Records the frames of a channel. Returns whether the node has only failed for so long that another may be better.
+    /// Records whether the frames of a channel show a success or a failure. Returns true if the node has only failed
+    /// for so long that the gateway should reconnect.
     mutating func recordAnswer(_ frames: RawSpan, now: MonotonicTime) -> Bool {
         guard mayChangeNodes, let isServed = try? Self.isServed(by: frames) else { return false }
         if isServed {
@@ -148,8 +153,8 @@ struct SharedConnection {
         return now - since >= Self.failureTimeout
     }
 
-    /// Whether the first frame shows that the node can serve clients. Nil if it does not tell, for example because it
-    /// refuses an identity for its proof, its share or its request.
+    /// Whether the first frame shows that the node can serve clients. Nil if the frame shows neither, for example
+    /// because it refuses only one identity or one request.
     private static func isServed(by frames: RawSpan) throws(ByteDecodingError) -> Bool? {
         guard case .frame(let header, let range, _) = FrameParser.next(in: frames) else { return nil }
         let body = frames.extracting(range)
@@ -168,7 +173,8 @@ struct SharedConnection {
         }
     }
 
-    /// Whether another connection to the same address may be more useful.
+    /// Whether the node has known no leader for too long, and a new connection to the same address may reach another
+    /// node.
     func shouldReconnect(now: MonotonicTime) -> Bool {
         mayChangeNodes && leaderlessSince.map { now - $0 >= Self.leaderlessTimeout } == true
     }

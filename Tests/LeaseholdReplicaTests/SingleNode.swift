@@ -263,6 +263,9 @@ extension SingleNode {
         while true {
             var completions: [DiskCompletion] = []
             for effect in replica.effects {
+                if case .send(let connection, let range) = effect, connection == client {
+                    received.append(contentsOf: replica.outgoing[range])
+                }
                 if case .disk(let effect) = effect {
                     var bytes: [UInt8] = []
                     if case .write(_, _, let range) = effect.operation {

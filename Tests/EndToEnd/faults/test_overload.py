@@ -110,7 +110,14 @@ def test_fleet_with_tls_starts_at_once_without_a_loss(stage, speed, form):
 
 
 def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders, form):
-    """With a path in HELD_LEASES_PLOT, it writes the plot of the manual."""
+    """At most a third of the earliest clients are without their lease at any time.
+
+    The manual says that about three quarters of the capacity stay held, mostly by the earlier holders. These clients are half
+    of the capacity, so about three quarters of them must hold. The bound leaves a margin for the estimate of the capacity.
+    Without priority, only three eighths of them would hold at the highest load.
+
+    With a path in HELD_LEASES_PLOT, the test writes the plot of the manual.
+    """
     capacity, fleets, points = 2 * holders.clients, [holders], [(0.5, 0.5, 0.5)]
     for quarters in range(3, 9):
         fleets.append(HTTPFleet(line, capacity // 4, seconds=10))
@@ -118,6 +125,8 @@ def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders, 
             time.sleep(1)
             held = sum(fleet.held for fleet in fleets)
             assert held >= capacity / 2
+            displaced = holders.clients - holders.held
+            assert displaced <= holders.clients / 3, f"at load {quarters / 4}, {displaced} earliest clients have no lease"
         say(f"load {quarters / 4}: {held} hold; the {holders.clients} earliest clients have lost {holders.lost} leases")
         points.append((quarters / 4, held / capacity, holders.held / capacity))
     if form == "list" and (path := os.environ.get("HELD_LEASES_PLOT")):

@@ -251,11 +251,12 @@ final class LogReplayTests: XCTestCase {
         XCTAssertEqual(violated(fixture.lastCall(says: .renewed([])), fixture), [.endedClaimsStayEnded])
     }
 
-    func testRenewalWithoutEntryIsFound() {
+    func testRenewalWithoutEntryIsFound() throws {
         var fixture = held()
         let items = [Renewal(claimID: ClaimID(2), name: "a")]
         fixture.renew(1, items)
-        guard let answer = fixture.lastAnswer else { return }
+        let answer = try XCTUnwrap(fixture.lastAnswer)
+        XCTAssertEqual(violated(fixture.history, fixture), [])
         fixture.wait(10)
         let number = fixture.begin(1, .renew(items))
         fixture.history.recordCompletion(of: number, .done(answer), at: fixture.now)
@@ -267,7 +268,7 @@ final class LogReplayTests: XCTestCase {
         for isStale in [false, true] {
             fixture.get(2, "a", stale: isStale)
             XCTAssertEqual(violated(fixture.history, fixture), [])
-            guard case .lease(var answer) = fixture.lastAnswer else { return }
+            guard case .lease(var answer) = fixture.lastAnswer else { return XCTFail("the read returned no lease") }
             answer.lease.holders[0].value = [8]
             XCTAssertEqual(violated(fixture.lastCall(says: .lease(answer)), fixture), [.readsAreCurrent])
             answer.lease.holders = []
@@ -277,7 +278,7 @@ final class LogReplayTests: XCTestCase {
         }
         fixture.list(2, "")
         XCTAssertEqual(violated(fixture.history, fixture), [])
-        guard case .page(var page) = fixture.lastAnswer else { return }
+        guard case .page(var page) = fixture.lastAnswer else { return XCTFail("the list returned no page") }
         page.page.leases = []
         XCTAssertEqual(violated(fixture.lastCall(says: .page(page)), fixture), [.readsAreCurrent])
     }

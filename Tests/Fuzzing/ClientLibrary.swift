@@ -7,7 +7,7 @@ import LeaseholdWire
 struct ClientInMemory {
     private(set) var core: ClientCore
     private var now = MonotonicTime(1_000_000_000_000)
-    private var dials: [EndpointID] = []
+    private var dials: [DialID] = []
     private(set) var connection: ConnectionID?
     private var generation: UInt32 = 0
     private var unconsumed: [UInt8] = []

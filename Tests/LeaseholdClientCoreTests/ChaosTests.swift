@@ -13,7 +13,7 @@ private struct World {
         case clientTurn(Int)
         case toClient(Int, ConnectionID, [UInt8])
         case toNode(Int, ConnectionID, [UInt8])
-        case dialed(Int, EndpointID, node: Int)
+        case dialed(Int, DialID, node: Int)
         case closedAtClient(Int, ConnectionID)
         case newLeader
         case submit(Int)

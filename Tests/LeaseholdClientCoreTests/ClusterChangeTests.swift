@@ -64,7 +64,7 @@ final class ClusterChangeTests: XCTestCase {
             }
         }
 
-        private mutating func answer(_ dial: EndpointID, _ node: Int) {
+        private mutating func answer(_ dial: DialID, _ node: Int) {
             if case .down = nodes[node] { return harness.core.dialFailed(dial, now: harness.now) }
             harness.connections += 1
             let connection = ConnectionID(harness.connections)

@@ -71,7 +71,7 @@ final class LoneEndpointTests: XCTestCase {
             behavior(at: connection) == .knowsNoLeader ? nil : 9
         }
 
-        private mutating func accept(_ dial: (id: EndpointID, address: String)) {
+        private mutating func accept(_ dial: (id: DialID, address: String)) {
             guard dial.address == "lone:7401" else { return }
             var node = balancerChoices.count > 1 ? balancerChoices.removeFirst() : balancerChoices[0]
             var resolved: ResolvedName?

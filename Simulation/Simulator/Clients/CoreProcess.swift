@@ -7,7 +7,7 @@ import LeaseholdReplica
 class CoreProcess: SimulatedProcess {
     private struct Dial {
         let tag: UInt64
-        let endpoint: EndpointID
+        let endpoint: DialID
         let resolved: ResolvedName?
         /// The number of the connection request in the network.
         let number: Int

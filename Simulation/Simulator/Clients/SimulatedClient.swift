@@ -109,8 +109,8 @@ package final class SimulatedClient: SimulatedProcess {
     /// Makes values unique. Each process starts at a different number.
     var valueCount: UInt64 = 0
     var callsInFlight: [Call] = []
-    var connections: [(connection: ConnectionID, endpoint: EndpointID, unread: [UInt8])] = []
-    var dials: [(tag: UInt64, endpoint: EndpointID, resolved: ResolvedName?)] = []
+    var connections: [(connection: ConnectionID, endpoint: DialID, unread: [UInt8])] = []
+    var dials: [(tag: UInt64, endpoint: DialID, resolved: ResolvedName?)] = []
     var lastDialTag: UInt64 = 0
     var nextOperationAt = MonotonicTime.zero
     /// Operations and tenures of this process.

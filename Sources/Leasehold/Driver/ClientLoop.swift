@@ -31,7 +31,7 @@ package struct ClientLoop: ~Copyable {
     private struct Owner {
         var connection: ConnectionID
         var core: Int
-        var endpoint: EndpointID
+        var endpoint: DialID
     }
 
     /// The clients. Call ``scheduleTurn(of:)`` after each change.
@@ -225,7 +225,7 @@ package struct ClientLoop: ~Copyable {
 
     // MARK: Connections
 
-    private mutating func dial(_ address: String, for endpoint: EndpointID, of core: Int, now: MonotonicTime) {
+    private mutating func dial(_ address: String, for endpoint: DialID, of core: Int, now: MonotonicTime) {
         // The caller of a failed request may have replaced the files before it tries again.
         if cores[core].settingsRefusal != nil { certificates?.invalidate() }
         let node = cores[core].expectedNode(of: endpoint).map { ExpectedNode(id: $0) }
@@ -246,7 +246,7 @@ package struct ClientLoop: ~Copyable {
         connections[core] = connections[core].filter { owner(of: $0)?.core == core } + [connection]
     }
 
-    private mutating func cancelDial(of endpoint: EndpointID, core: Int) {
+    private mutating func cancelDial(of endpoint: DialID, core: Int) {
         for connection in connections[core] {
             guard let owner = owner(of: connection), owner.core == core, owner.endpoint == endpoint else { continue }
             owners[connection.slot] = nil

@@ -15,7 +15,7 @@ internal import LeaseholdWire
 /// members to which it is connected. It never vouches for a name, which may lead this client to another machine.
 struct ClusterSurvey: Sendable {
     private struct Probe: Sendable {
-        let id: EndpointID
+        let id: DialID
         let address: String
         var connection: ConnectionID?
     }
@@ -171,7 +171,7 @@ struct ClusterSurvey: Sendable {
 
     private mutating func startProbe(of address: String, in round: inout Round, _ context: inout ClientContext) {
         dialCount &+= 1
-        let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount), address: address)
+        let probe = Probe(id: DialID(slot: Self.slot, dial: dialCount), address: address)
         probes.append(probe)
         round.asked.append(address)
         assert(probes.count <= round.asked.count, "no probe outlives its round")
@@ -187,13 +187,13 @@ struct ClusterSurvey: Sendable {
 
     // MARK: Events of the driver
 
-    func isDialing(_ id: EndpointID) -> Bool { probes.contains { $0.id == id && $0.connection == nil } }
+    func isDialing(_ id: DialID) -> Bool { probes.contains { $0.id == id && $0.connection == nil } }
 
     func uses(_ connection: ConnectionID) -> Bool { probes.contains { $0.connection == connection } }
 
     /// Sends the hello of a probe. It names no cluster, so that any node answers.
     mutating func handleDial(
-        _ id: EndpointID, _ connection: ConnectionID, as instance: ClientInstance, proof: IdentityProof?,
+        _ id: DialID, _ connection: ConnectionID, as instance: ClientInstance, proof: IdentityProof?,
         _ context: inout ClientContext
     ) {
         guard let index = probes.firstIndex(where: { $0.id == id }) else { return }
@@ -205,7 +205,7 @@ struct ClusterSurvey: Sendable {
         context.effects.append(.send(connection, start..<context.outgoing.count))
     }
 
-    mutating func handleDialFailure(_ id: EndpointID) { endProbe(with: nil) { $0.id == id } }
+    mutating func handleDialFailure(_ id: DialID) { endProbe(with: nil) { $0.id == id } }
 
     mutating func handleEnd(of connection: ConnectionID) { endProbe(with: nil) { $0.connection == connection } }
 

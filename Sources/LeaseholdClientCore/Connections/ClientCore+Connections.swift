@@ -4,7 +4,7 @@ package import LeaseholdWire
 /// Connections: the driver's reports, timeouts, and the search for the leader.
 extension ClientCore {
     /// Whether the client still waits for the result of a dial.
-    package func isDialing(_ endpoint: EndpointID) -> Bool {
+    package func isDialing(_ endpoint: DialID) -> Bool {
         connections.dialingEndpoint(endpoint) != nil || survey.isDialing(endpoint)
     }
 
@@ -12,7 +12,7 @@ extension ClientCore {
     /// - Parameter resolved: Where the dial has led, if the address is a name.
     /// - Parameter proof: How the client authenticates. Nil: by its certificate, if it has one.
     package mutating func connected(
-        _ endpoint: EndpointID, _ connection: ConnectionID, resolved: ResolvedName? = nil,
+        _ endpoint: DialID, _ connection: ConnectionID, resolved: ResolvedName? = nil,
         proof: IdentityProof? = nil, now: MonotonicTime
     ) {
         advance(to: now)
@@ -29,7 +29,7 @@ extension ClientCore {
 
     /// Reports that a dial has failed.
     package mutating func dialFailed(
-        _ endpoint: EndpointID, _ failure: EndpointFailure = EndpointFailure(.closed, "no connection"),
+        _ endpoint: DialID, _ failure: EndpointFailure = EndpointFailure(.closed, "no connection"),
         now: MonotonicTime
     ) {
         advance(to: now)

@@ -100,7 +100,7 @@ extension ConnectionPool {
     }
 
     /// Returns the endpoint of a dial that is still wanted.
-    func dialingEndpoint(_ id: EndpointID) -> Int? {
+    func dialingEndpoint(_ id: DialID) -> Int? {
         let index = Int(id.slot)
         guard index < endpoints.count, endpoints[index].dialGeneration == id.dial,
             case .dialing = endpoints[index].state

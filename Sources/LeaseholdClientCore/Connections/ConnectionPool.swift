@@ -121,8 +121,8 @@ struct ConnectionPool: Sendable {
         context.effects.append(.dial(dialID(index), address: endpoints[index].address))
     }
 
-    private func dialID(_ index: Int) -> EndpointID {
-        EndpointID(slot: UInt32(index), dial: endpoints[index].dialGeneration)
+    private func dialID(_ index: Int) -> DialID {
+        DialID(slot: UInt32(index), dial: endpoints[index].dialGeneration)
     }
 
     /// Sends the hello over a new connection.

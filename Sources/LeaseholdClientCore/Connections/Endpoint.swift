@@ -1,7 +1,7 @@
 import LeaseholdBase
 
 /// Identifies one dial of one endpoint, so that a report about an older dial is ignored.
-package struct EndpointID: Hashable, Sendable {
+package struct DialID: Hashable, Sendable {
     let slot: UInt32
     let dial: UInt32
 }

@@ -23,11 +23,11 @@ extension ClientCore {
     /// Whether a node has ever accepted the client.
     package var wasAccepted: Bool { refusals.wasAccepted }
     /// The node that must answer a dial, if another node has directed the client to it. Otherwise any node may.
-    package func expectedNode(of endpoint: EndpointID) -> NodeID? {
+    package func expectedNode(of endpoint: DialID) -> NodeID? {
         connections.dialingEndpoint(endpoint).flatMap { connections.endpoints[$0].expectedNode }
     }
     /// Tells apart the connections to one address: the dials of different lanes must not share a connection.
-    package func lane(of endpoint: EndpointID) -> Int {
+    package func lane(of endpoint: DialID) -> Int {
         connections.dialingEndpoint(endpoint).flatMap { connections.isLane($0) ? $0 : nil } ?? 0
     }
     /// The addresses that lead to connected nodes. The dial of a name tries them last.

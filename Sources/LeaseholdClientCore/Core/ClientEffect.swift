@@ -4,9 +4,9 @@ package import LeaseholdBase
 package enum ClientEffect: Sendable {
     /// Connect to the address, and report ``ClientCore/connected(_:_:resolved:proof:now:)`` or
     /// ``ClientCore/dialFailed(_:_:now:)`` with the same ID. Try ``ClientCore/occupiedAddresses`` last.
-    case dial(EndpointID, address: String)
+    case dial(DialID, address: String)
     /// Stop connecting. If the dial has already succeeded, report it: the client then closes the connection.
-    case cancelDial(EndpointID)
+    case cancelDial(DialID)
     /// Send these bytes of ``ClientCore/outgoing``.
     case send(ConnectionID, Range<Int>)
     /// Close the connection after all earlier bytes were handed to the kernel. Do not report it as closed.

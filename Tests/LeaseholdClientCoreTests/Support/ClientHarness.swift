@@ -30,8 +30,8 @@ struct SentRequest {
 struct ClientHarness {
     var core: ClientCore
     var now: MonotonicTime
-    var dials: [(id: EndpointID, address: String)] = []
-    var abandoned: [EndpointID] = []
+    var dials: [(id: DialID, address: String)] = []
+    var abandoned: [DialID] = []
     var closed: [ConnectionID] = []
     var frames: [(connection: ConnectionID, frame: SentFrame)] = []
     var requests: [SentRequest] = []

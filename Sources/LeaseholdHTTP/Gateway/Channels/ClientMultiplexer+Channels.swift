@@ -10,7 +10,7 @@ extension ClientMultiplexer {
     // MARK: Shared connections
 
     /// Lets a client wait for a channel to an address.
-    mutating func requestChannel(to address: String, for endpoint: EndpointID, of client: Int, _ now: MonotonicTime) {
+    mutating func requestChannel(to address: String, for endpoint: DialID, of client: Int, _ now: MonotonicTime) {
         let lane = cores[client].lane(of: endpoint)
         guard let carrier = carrier(to: address, lane: lane, expecting: cores[client].expectedNode(of: endpoint)) else {
             schedule.schedule(client)

@@ -83,7 +83,7 @@ package struct ClientMultiplexer {
     private var isPinned = false
     /// See ``ClientCore/surveyAddresses(_:)``. The driver updates them while ``cluster`` is nil.
     package var surveyAddresses: [[String]]
-    private var ownDials: [(tag: UInt64, endpoint: EndpointID)] = []
+    private var ownDials: [(tag: UInt64, endpoint: DialID)] = []
     private var ownConnections: [ConnectionID] = []
     /// The clients with undelivered watch events, in the order in which they are served.
     private var watchQueue = Deque<Int>()

@@ -18,7 +18,7 @@ struct SharedConnection {
         let client: Int
         /// Distinguishes the client from a later client with the same index.
         let generation: Int
-        let endpoint: EndpointID
+        let endpoint: DialID
     }
 
     /// The ping of a client, which the multiplexer answers.

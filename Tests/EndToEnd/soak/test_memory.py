@@ -5,8 +5,8 @@ The soak with faults cannot find a slow leak, because each catch-up of a node ma
 
 import contextlib
 import itertools
+import pathlib
 import random
-import statistics
 import time
 import uuid
 
@@ -24,11 +24,12 @@ from soak.samples import memory
 #: Longer than the retention, so that the nodes forget clients as fast as new ones arrive.
 WARM_UP_SECONDS = 180
 MEASURED_SECONDS = 540
-#: In MiB, from the first third of the samples to the last. That is 0.1 MiB a minute.
+#: In MiB, from the first third of the samples to the last, for the heap and for resident memory. That is 0.1 MiB a minute.
 TOLERANCE = 0.6
 #: In MiB a minute. Under light load, the caches of a new node fill at this rate.
 PLANTED_LEAK = 0.22
 BUSY_LEASE = "busy"
+STEADY_LEASE = "steady"
 
 
 def new_name():
@@ -43,10 +44,12 @@ class Churn:
         self._folder = tls.add(stage, cluster.certificates, "client", "churn")
         _, self._secret = new_credential(cluster.line, "client/churn")
         self._steady_client = cluster.client(tls=self._folder, identity=b"client/churn")
+        self._steady_claim, _, _ = self._steady_client.acquire(STEADY_LEASE, 3600)
         self._leaders = itertools.cycle(cluster.declared)
         #: The seconds between two calls of each step.
         self.intervals = {
             self.use_new_lease: 0.1,
+            self.fill_log: 0.1,
             self.use_new_http_connection: 0.5,
             self.abandon_http_request: 0.5,
             self.abandon_native_connection: 0.5,
@@ -63,6 +66,10 @@ class Churn:
         name = new_name()
         claim, _, _ = self._steady_client.acquire(name, 15)
         self._steady_client.release(claim, name)
+
+    def fill_log(self):
+        """Causes a snapshot about twice a minute, so that each third of the samples sees the log at its shortest."""
+        self._steady_client.update(self._steady_claim, STEADY_LEASE, random.randbytes(4000))
 
     def use_new_http_connection(self):
         caller, name = self._caller(), new_name()
@@ -97,7 +104,7 @@ class Churn:
         self._cluster.line.value(None, "node", "transfer-leader", str(next(self._leaders).id))
 
     def run(self, seconds, nodes):
-        """Returns the memory of each node, sampled once a second."""
+        """Returns the resident memory of each node, sampled once a second."""
         samples = {node: [] for node in nodes}
 
         def take_sample():
@@ -116,36 +123,40 @@ class Churn:
 
 
 def growth(samples):
+    """Compares the lowest samples. Connections and the log make the others rise and fall."""
     third = len(samples) // 3
-    return statistics.median(samples[-third:]) - statistics.median(samples[:third])
+    return min(samples[-third:]) - min(samples[:third])
 
 
-def leaking_command(stage):
-    """The words before a command that make its process leak."""
-    library = f"{stage.directory}/leak-memory.so"
-    status, _, error = processes.run(["clang", "-shared", "-fPIC", "-o", library, PROGRAMS / "leak-memory.c"], 60)
+def start_with_watched_heap(stage, node, leak):
+    """Starts a node that leaks so many MiB a minute. Returns the file with the samples of its heap."""
+    library, samples = f"{stage.directory}/watch-heap-{node.id}.so", pathlib.Path(stage.directory, f"heap-{node.id}")
+    status, _, error = processes.run(["clang", "-shared", "-fPIC", "-o", library, PROGRAMS / "watch-heap.c"], 60)
     assert status == 0, error
-    return ["env", f"LD_PRELOAD={library}", f"LEAKED_BYTES_PER_SECOND={round(PLANTED_LEAK * (1 << 20) / 60)}"]
+    leaked_bytes = round(leak * (1 << 20) / 60)
+    node.start(before=["env", f"LD_PRELOAD={library}", f"HEAP_FILE={samples}", f"LEAKED_BYTES_PER_SECOND={leaked_bytes}"])
+    return samples
 
 
 @pytest.mark.timeout(WARM_UP_SECONDS + MEASURED_SECONDS + 300)
 @pytest.mark.nightly
 def test_memory_levels_off_and_a_planted_leak_is_found(stage):
     cluster = new_cluster(stage)
-    *unchanged_nodes, leaking_node = cluster.declared
-    leaking_node.start(before=leaking_command(stage))
+    leaks = dict(zip(cluster.declared, [0, 0, PLANTED_LEAK], strict=True))
+    heap_files = {node: start_with_watched_heap(stage, node, leak) for node, leak in leaks.items()}
     cluster.start()
     fill_caches(cluster)
     holder = cluster.hold(BUSY_LEASE)
     churn = Churn(stage, cluster)
 
     churn.run(WARM_UP_SECONDS, [])
-    samples = churn.run(MEASURED_SECONDS, cluster.declared)
+    resident = churn.run(MEASURED_SECONDS, cluster.declared)
 
-    for node, values in samples.items():
-        minutes = " ".join(f"{value:.2f}" for value in values[::60])
-        say(f"node {node.id} has grown by {growth(values):.2f} MiB; each minute: {minutes}")
     assert holder.poll() is None, "the holder has lost its lease"
-    for node in unchanged_nodes:
-        assert growth(samples[node]) <= TOLERANCE, f"growth of node {node.id}"
-    assert growth(samples[leaking_node]) > TOLERANCE, "the planted leak was not found"
+    has_grown = {}
+    for node, file in heap_files.items():
+        heap = [int(line) / (1 << 20) for line in file.read_text().split()[-MEASURED_SECONDS:]]
+        minutes = " ".join(f"{min(heap[start : start + 60]):.2f}" for start in range(0, len(heap), 60))
+        say(f"node {node.id}: heap {growth(heap):+.2f} MiB, resident {growth(resident[node]):+.2f} MiB; the heap was {minutes}")
+        has_grown[node.id] = max(growth(heap), growth(resident[node])) > TOLERANCE
+    assert has_grown == {node.id: leak > 0 for node, leak in leaks.items()}

@@ -374,6 +374,14 @@ final class LogReplayTests: XCTestCase {
         XCTAssertEqual(violatedProperties(.held(until: fixture.now + 5)), [])
         XCTAssertEqual(violatedProperties(.ended(.expired)), [.endedClaimsStayEnded])
         XCTAssertEqual(violatedProperties(.unknown), [.endedClaimsStayEnded])
+
+        // A refused update reveals the end too, but only the true one.
+        fixture.release(1, ClaimID(2))
+        XCTAssertEqual(violatedProperties(.ended(.released)), [.endedClaimsStayEnded])
+        let update = Update(claim: ClaimReference(id: ClaimID(2), name: "a"), value: [])
+        _ = fixture.commit(Command(fixture.makeHeader(1), .update(update)))
+        XCTAssertEqual(violatedProperties(.ended(.released)), [])
+        XCTAssertEqual(violatedProperties(.ended(.expired)), [.endedClaimsStayEnded])
     }
 
     func testDifferentNodeStateIsFound() {

@@ -185,7 +185,7 @@ extension LogReplayChecker {
             expected.isEmpty ? "no entry in that time renewed it" : expected.joined(separator: "; "))
     }
 
-    /// A notification must repeat the result of a renewal in the log, or of a transfer.
+    /// A notification must repeat the result of a renewal, an update or a save in the log, or of a transfer.
     mutating func checkNotification(_ notification: LeaseNotification) {
         guard result.firstMissingEntry == nil else { return }
         result.comparedCount += 1
@@ -199,7 +199,7 @@ extension LogReplayChecker {
             default: return false
             }
         }
-        guard !isTrue, !isTransferOutcome(notification) else { return }
+        guard !isTrue, !isRefusalOfWrite(notification), !isTransferOutcome(notification) else { return }
         switch notification.event {
         case .ended(let reason)
         where isEndWithoutEntry(of: notification.claim, reason, reportedAt: notification.receivedAt):
@@ -223,11 +223,22 @@ extension LogReplayChecker {
                 case .transfer(let transfer) = operation.input, transfer.claim.id == notification.claim,
                 case .done(.outcome(.refused(let error))) = operation.result
             else { return false }
-            switch notification.event {
-            case .unknown: return error == .claimUnknown
-            case .ended(let reason): return error == .ended(reason)
-            case .held, .ending: return false
-            }
+            return Self.reportsSameEnd(notification.event, as: error)
+        }
+    }
+
+    /// Whether the log has refused an update or a save under the claim, because of the end that the notification reports.
+    private func isRefusalOfWrite(_ notification: LeaseNotification) -> Bool {
+        (refusedWrites[notification.claim] ?? []).contains { refusal in
+            refusal.appliedAt <= notification.receivedAt && Self.reportsSameEnd(notification.event, as: refusal.error)
+        }
+    }
+
+    private static func reportsSameEnd(_ event: LeaseNotification.Event, as error: LeaseError) -> Bool {
+        switch event {
+        case .unknown: error == .claimUnknown
+        case .ended(let reason): error == .ended(reason)
+        case .held, .ending: false
         }
     }
 }

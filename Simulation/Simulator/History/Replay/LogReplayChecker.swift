@@ -81,6 +81,8 @@ package struct LogReplayChecker {
     let log: CommittedLog
     var attempts: [RequestID: [Attempt]] = [:]
     var renewals: [ClaimID: [LoggedRenewal]] = [:]
+    /// The refusals of updates and saves, by the claim under which they were sent.
+    var refusedWrites: [ClaimID: [(appliedAt: UInt64, error: LeaseError)]] = [:]
     /// The grants, which clients may learn from a notice. Never iterated.
     var grants: [ClaimID: (token: FencingToken, appliedAt: UInt64)] = [:]
     /// For claims whose grant came with a record: the record after each entry that granted or renewed the claim.
@@ -198,6 +200,9 @@ package struct LogReplayChecker {
         if !recordsOfHolders.isEmpty { recordRecordsOfHolders(command, outcome, model) }
         let index = entry.header.index
         let time = log.appliedAt(index) ?? 0
+        if case .refused(let error) = outcome, let claim = Self.writingClaim(of: command.operation) {
+            refusedWrites[claim, default: []].append((time, error))
+        }
         switch command.operation {
         case .renew(let items):
             for (item, status) in zip(items, result.statuses) where item.identity != Intruder.identity {
@@ -210,6 +215,12 @@ package struct LogReplayChecker {
                     index: index, appliedAt: time, command: command, outcome: outcome, isFirst: result.isFirstExecution)
             )
         }
+    }
+
+    private static func writingClaim(of operation: Command.Operation) -> ClaimID? {
+        if case .update(let update) = operation { return update.claim.id }
+        if case .writeRecord(let write) = operation, case .keep(let claim) = write.claim { return claim }
+        return nil
     }
 
     /// Settings that were read must have been valid between the start and the end of the read.

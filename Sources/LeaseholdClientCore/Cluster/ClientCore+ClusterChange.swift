@@ -23,15 +23,16 @@ extension ClientCore {
     }
 
     /// Records which cluster the node behind an endpoint belongs to.
-    mutating func recordCluster(of welcome: ServerHello, at index: Int) {
+    mutating func recordCluster(of welcome: ServerHello, at index: EndpointIndex) {
         let isServing = welcome.cluster == cluster.id && welcome.leader.node != nil
         connections.recordCluster(of: index, isServing: isServing, now: context.now)
-        clusterReports.record(welcome.cluster, at: connections.endpoints[index], now: context.now)
+        guard let resolved = connections.resolvedName(ofConfigured: index) else { return }
+        clusterReports.record(welcome.cluster, at: connections.address(of: index), resolved: resolved, now: context.now)
     }
 
     /// Records that a node belongs to another cluster, and moves there if nothing ties the client to its own.
     /// - Returns: Whether the client has moved.
-    mutating func changeCluster(after welcome: ServerHello, from index: Int) -> Bool {
+    mutating func changeCluster(after welcome: ServerHello, from index: EndpointIndex) -> Bool {
         let other = welcome.cluster
         assert(other != cluster.id && other != .uninitialized, "the node must belong to another cluster")
         recordCluster(of: welcome, at: index)
@@ -72,63 +73,55 @@ extension ClientCore {
     }
 
     /// - Parameter current: The endpoint whose connection already leads to the other cluster, if there is one.
-    private mutating func moveToCluster(_ other: ClusterID, of current: Int?) {
+    private mutating func moveToCluster(_ other: ClusterID, of current: EndpointIndex?) {
         precondition(pinnedCluster == nil || pinnedCluster == other, "a client never leaves its pinned cluster")
         survey.cancelRound(&context)
         context.marks.hit(.clusterChanged)
         context.effects.append(.clusterChanged(from: cluster.id, to: other))
-        for index in connections.endpoints.indices where index != current && !connections.endpoints[index].isIdle {
+        for index in connections.indices where index != current && !connections.isIdle(index) {
             disconnect(index, at: context.now)
         }
         cluster.change(to: other)
-        connections.reset(forClusterOf: current)
+        connections.forgetCluster(keeping: current)
         failures.removeAll()
         for index in requests.indices where requests.isActive(index) { resolveAfterClusterChange(index) }
         watches.restartAll()
     }
 
     /// Completes a request of the old cluster, or starts it again in the new one.
-    private mutating func resolveAfterClusterChange(_ index: Int) {
-        switch requests[index].kind {
+    private mutating func resolveAfterClusterChange(_ request: RequestIndex) {
         // The claims of these requests do not exist in the new cluster.
-        case .keepAlive: return requests.remove(index)
-        case .undo: return requests.complete(index)
-        case .acquire where requests[index].isQueued: return requeue(index)
-        default: break
-        }
-        guard requests[index].areAttemptsResolved else {
-            complete(index, with: .unknown)
-            // The acquire may have been granted in the old cluster, where nobody can cancel it any more.
-            if requests.isActive(index), requests[index].kind == .undo { requests.complete(index) }
+        if requests[request].kind.isInternal { return requests.remove(request) }
+        if requests[request].phase == .queued { return requeue(request) }
+        guard requests[request].isWithoutEffect else {
+            complete(request, with: .unknown)
+            // The cancel of an acquire has taken its row. But only the old cluster could execute that cancel.
+            if requests.isActive(request), requests[request].kind == .undo { requests.remove(request) }
             return
         }
-        let replaced = Refusal(.wrongCluster, message: "another cluster has replaced the one that the request was for")
-        switch requests[index].kind {
-        // The caller's request ID, the followed claims and a minimum index belong to the old cluster.
-        case _ where requests[index].callerID != nil, .followClaims, .assignment:
-            complete(index, with: .notDone(.unreachable(replaced)))
-        // An operator's request is meant for one cluster only.
-        case _ where requests[index].traits?.isAdministrative == true, .transferLeadership, .changeMembers, .snapshot:
-            complete(index, with: .notDone(.unreachable(replaced)))
-        case .command where requests[index].command?.kind == .cancel: restart(index)
-        case .command where requests[index].command?.isRecordWriteWithoutClaim == true:
-            complete(index, with: .notDone(.unreachable(replaced)))
-        case .renew, .transferLease, .command:
-            // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
-            complete(index, with: .notDone(.declined(.ended(.restored))))
-        case .acquire, .get, .list, .token, .history, .queue, .status, .settings, .rights, .credentials, .checkIdentity,
-            .readIndex,
-            .members, .records, .jobs:
-            restart(index)
-        case .keepAlive, .undo: break
+        if let reason = reasonAgainstNewCluster(of: request) {
+            complete(request, with: .notDone(reason))
+        } else {
+            requests.restart(request)
         }
     }
 
-    private mutating func restart(_ index: Int) {
-        if requests[index].sequence != nil { requests.releaseNumber(index) }
-        requests[index].forgetAttempts()
-        requests[index].usesRetryBudget = false
-        if requests[index].phase != .ready { requests.makeReady(index) }
+    /// Why a request that was meant for the old cluster must not be sent to the new one. Nil if it may be.
+    private func reasonAgainstNewCluster(of request: RequestIndex) -> NotDone? {
+        let message = "another cluster has replaced the one that the request was for"
+        let replaced = NotDone.unreachable(Refusal(.wrongCluster, message: message))
+        // The caller's request ID belongs to the old cluster, and an operator's request is meant for one cluster only.
+        if requests[request].message.callerID != nil || requests[request].message.traits?.isAdministrative == true {
+            return replaced
+        }
+        switch requests[request].kind {
+        case .acquire, .read, .managedRenewal, .undo: return nil
+        case .followClaims, .assignment, .transferLeadership, .changeMembers, .snapshot: return replaced
+        case .command where requests[request].message.command?.kind == .cancel: return nil
+        case .command where requests[request].message.command?.isRecordWriteWithoutClaim == true: return replaced
+        // The command names a claim. A restored cluster would report its end, and another one might use its ID again.
+        case .command, .callerRenewal, .transferLease: return .declined(.ended(.restored))
+        }
     }
 }
 

@@ -16,17 +16,15 @@ struct ClusterReports: Sendable {
     /// The newest report of each current address of each endpoint, oldest first.
     private var reports: [Report] = []
 
-    /// Records the cluster of the node behind the newest connection to an endpoint.
-    mutating func record(_ cluster: ClusterID, at endpoint: Endpoint, now: MonotonicTime) {
-        guard !endpoint.isDiscovered else { return }
-        let resolved =
-            endpoint.resolvedName ?? ResolvedName(reachedAddress: endpoint.address, addresses: [endpoint.address])
+    /// Records the cluster of the node behind the newest connection to a configured endpoint.
+    /// - Parameter resolved: Where that connection has led.
+    mutating func record(_ cluster: ClusterID, at endpoint: String, resolved: ResolvedName, now: MonotonicTime) {
         reports.removeAll { old in
             let address = old.resolved.reachedAddress
             let isOutdated = address == resolved.reachedAddress || !resolved.addresses.contains(address)
-            return old.endpoint == endpoint.address && isOutdated
+            return old.endpoint == endpoint && isOutdated
         }
-        reports.append(Report(endpoint: endpoint.address, resolved: resolved, cluster: cluster, at: now))
+        reports.append(Report(endpoint: endpoint, resolved: resolved, cluster: cluster, at: now))
     }
 
     /// Whether most of the endpoints have reported a cluster since a time. An address that fails counts against it.

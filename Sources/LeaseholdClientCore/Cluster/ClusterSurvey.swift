@@ -44,14 +44,12 @@ struct ClusterSurvey: Sendable {
     private static var roundInterval: Nanoseconds { .seconds(1) }
     /// The address of a member can pass to another cluster, so only a recent hello vouches for it.
     private static var helloLifetime: Nanoseconds { .seconds(2) }
-    /// Tells the dials of a survey from those of the endpoints.
-    private static var slot: UInt32 { .max }
 
     private(set) var hasPassed: Bool
     /// Why the last round has not passed. The code is `wrong_cluster` if several clusters had a leader.
     private(set) var obstacle: Refusal?
     /// Whether an acquire has waited for the survey since the last round.
-    var isWanted = false
+    private(set) var isWanted = false
     /// The addresses of each endpoint: those of a name that has several, and otherwise the endpoint itself.
     var addresses: [[String]]
     private let hasUnambiguousNames: Bool
@@ -89,6 +87,8 @@ struct ClusterSurvey: Sendable {
 
     // MARK: Rounds
 
+    mutating func recordWaitingRequest() { isWanted = true }
+
     /// Records the hello of a node of the client's cluster.
     mutating func record(_ hello: ServerHello, now: MonotonicTime) {
         guard !hasPassed else { return }
@@ -106,9 +106,9 @@ struct ClusterSurvey: Sendable {
     mutating func beginRound(for own: ClusterView, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) {
         assert(!hasPassed, "a survey that has passed is never repeated")
         guard round == nil, context.now >= nextRoundAt else { return }
-        // An empty node calls itself node 0.
-        let connected = pool.endpoints.filter { $0.openConnection != nil && $0.node != NodeID(0) }
-            .map { addresses.joined().contains($0.reachedAddress) ? $0.reachedAddress : $0.address }
+        let connected = pool.connectedMembers.map {
+            addresses.joined().contains($0.reachedAddress) ? $0.reachedAddress : $0.address
+        }
         var new = Round(endsAt: context.now + Self.maxSilence)
         for address in connected + (context.now < vouched.until ? vouched.addresses : [])
         where !new.asked.contains(address) {
@@ -171,7 +171,7 @@ struct ClusterSurvey: Sendable {
 
     private mutating func startProbe(of address: String, in round: inout Round, _ context: inout ClientContext) {
         dialCount &+= 1
-        let probe = Probe(id: DialID(slot: Self.slot, dial: dialCount), address: address)
+        let probe = Probe(id: DialID(endpoint: nil, generation: dialCount), address: address)
         probes.append(probe)
         round.asked.append(address)
         assert(probes.count <= round.asked.count, "no probe outlives its round")
@@ -234,11 +234,6 @@ struct ClusterSurvey: Sendable {
 }
 
 extension ClientCore {
-    /// Whether a request must not be sent yet, because the survey has not passed.
-    func awaitsSurvey(_ index: Int) -> Bool {
-        !survey.hasPassed && (configuration.surveysBeforeAnyRequest || requests[index].mayCreateClaim)
-    }
-
     /// Whether the driver should call ``surveyAddresses(_:)`` before the turn.
     package var isSurveying: Bool { survey.isRunning || (!survey.hasPassed && requests.count > 0) }
 

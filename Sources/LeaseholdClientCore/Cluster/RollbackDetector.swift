@@ -6,7 +6,8 @@ package struct Rollback: Hashable, Sendable, CustomStringConvertible {
     package let earlierToken: FencingToken
 
     package init(token: FencingToken, earlierToken: FencingToken) {
-        (self.token, self.earlierToken) = (token, earlierToken)
+        self.token = token
+        self.earlierToken = earlierToken
     }
 
     package var description: String {
@@ -23,18 +24,19 @@ package struct Rollback: Hashable, Sendable, CustomStringConvertible {
 /// Only managed leases count. A gateway has none: its callers repeat requests that other gateways have sent earlier, and
 /// one caller must not be able to stop the others.
 struct RollbackDetector: Sendable {
-    private(set) var highestToken = FencingToken(0)
+    /// Nil before the first grant.
+    private(set) var highestToken: FencingToken?
     /// The first proof. It is final, because the tokens of such a cluster soon pass ``highestToken`` again.
     private(set) var rollback: Rollback?
 
     /// Records a grant. Returns a rollback if the client must not use it.
     /// - Parameter floor: ``highestToken`` at the first attempt of the acquire.
-    mutating func recordGrant(_ token: FencingToken, floor: FencingToken) -> Rollback? {
+    mutating func recordGrant(_ token: FencingToken, floor: FencingToken?) -> Rollback? {
         #if PLANTED_BUGS
         let floor = planted(.grantComparedWithNewestToken) && token != highestToken ? highestToken : floor
         #endif
-        if token <= floor, rollback == nil { rollback = Rollback(token: token, earlierToken: floor) }
-        highestToken = Swift.max(highestToken, token)
+        if let floor, token <= floor, rollback == nil { rollback = Rollback(token: token, earlierToken: floor) }
+        highestToken = Swift.max(highestToken ?? token, token)
         return rollback
     }
 }

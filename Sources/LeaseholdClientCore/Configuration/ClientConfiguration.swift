@@ -88,7 +88,7 @@ enum ClientTiming {
 
     /// How long a renewal waits for a silent node before it tries another one. That leaves time for four attempts. More
     /// would add to the load of a cluster that is only slow.
-    static func renewalPatience(ttl: Nanoseconds) -> Nanoseconds { Swift.min(ttl / 5, .seconds(10)) }
+    static func renewalAttemptTimeout(ttl: Nanoseconds) -> Nanoseconds { Swift.min(ttl / 5, .seconds(10)) }
 }
 
 /// The fixed limits of a client.

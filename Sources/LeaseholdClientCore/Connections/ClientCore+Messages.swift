@@ -8,7 +8,7 @@ extension ClientCore {
     /// - Complexity: O(bytes)
     package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: MonotonicTime) -> Int {
         advance(to: now)
-        guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else {
+        guard let endpoint = connections.endpoint(of: connection) else {
             return survey.uses(connection) ? survey.receive(bytes, on: connection, &context) : bytes.byteCount
         }
         var consumed = 0
@@ -16,101 +16,102 @@ extension ClientCore {
             switch FrameParser.next(in: bytes.extracting(consumed..<bytes.byteCount)) {
             case .incomplete: return consumed
             case .invalid:
-                handleProtocolError(of: index, FrameParser.isHTTPResponse(bytes) ? .wrongPort() : nil)
+                handleProtocolError(of: endpoint, FrameParser.isHTTPResponse(bytes) ? .wrongPort() : nil)
                 return bytes.byteCount
             case .frame(let header, let body, let length):
                 let body = bytes.extracting(consumed + body.lowerBound..<consumed + body.upperBound)
                 consumed += length
                 let isAnswer = header.kind != .push && header.kind != .leaderNotice
-                connections.recordContact(with: index, isAnswer: isAnswer, now: context.now)
-                do { try handleMessage(header, body, from: index, over: connection) } catch {
-                    handleProtocolError(of: index)
+                connections.recordFrame(from: endpoint, isAnswer: isAnswer, now: context.now)
+                do { try handleMessage(header, body, from: endpoint, over: connection) } catch {
+                    handleProtocolError(of: endpoint)
                 }
                 // The message may have ended the connection.
-                guard connections.endpoints[index].connection == connection else { return bytes.byteCount }
+                guard connections.connection(at: endpoint) == connection else { return bytes.byteCount }
             }
         }
         return consumed
     }
 
-    mutating func handleProtocolError(of index: Int, _ failure: EndpointFailure? = nil) {
+    mutating func handleProtocolError(of endpoint: EndpointIndex, _ failure: EndpointFailure? = nil) {
         context.marks.hit(.invalidFrameReceived)
         context.counts.protocolErrors += 1
-        disconnect(index, at: context.now, failure ?? EndpointFailure(.closed, "the answer is not that of a node"))
+        disconnect(endpoint, at: context.now, failure ?? EndpointFailure(.closed, "the answer is not that of a node"))
     }
 
     private mutating func handleMessage(
-        _ header: FrameHeader, _ body: RawSpan, from index: Int, over connection: ConnectionID
+        _ header: FrameHeader, _ body: RawSpan, from endpoint: EndpointIndex, over connection: ConnectionID
     ) throws(ByteDecodingError) {
         if header.kind == .connectionError {
-            return handleConnectionError(try ConnectionErrorMessage(decoding: body), from: index)
+            return handleConnectionError(try ConnectionErrorMessage(decoding: body), from: endpoint)
         }
-        guard connections.endpoints[index].openConnection != nil else {
+        guard connections.isOpen(endpoint) else {
             guard header.kind == .serverHello else { throw .invalid }
-            return handleWelcome(try ServerHello(decoding: body), from: index, over: connection)
+            return handleWelcome(try ServerHello(decoding: body), from: endpoint, over: connection)
         }
         switch header.kind {
-        case .response: try handleAnswer(body, from: index, over: connection)
-        case .pong: handlePong(try Pong(decoding: body), from: index)
-        case .push: try handlePush(body, from: index, over: connection)
-        case .leaderNotice: handleLeaderReport(try LeaderNotice(decoding: body).leader, from: index)
+        case .response: try handleAnswer(body, from: endpoint, over: connection)
+        case .pong: handlePong(try Pong(decoding: body), from: endpoint)
+        case .push: try handlePush(body, from: endpoint, over: connection)
+        case .leaderNotice: handleLeaderReport(try LeaderNotice(decoding: body).leader, from: endpoint)
         default: throw .invalid
         }
     }
 
-    private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from index: Int) {
+    private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from endpoint: EndpointIndex) {
         context.marks.hit(.connectionRefused)
         guard error.code == .wrongCluster, pinnedCluster == nil else {
-            return disconnect(index, at: context.now, EndpointFailure(error))
+            return disconnect(endpoint, at: context.now, EndpointFailure(error))
         }
         // Only the next handshake shows whether the client must move to that cluster.
-        disconnect(index, at: context.now, EndpointFailure(.unconfirmed, error.message))
-        connections.askForCluster(index)
+        disconnect(endpoint, at: context.now, EndpointFailure(.unconfirmed, error.message))
+        connections.askForCluster(endpoint)
     }
 
-    private mutating func handleWelcome(_ welcome: ServerHello, from index: Int, over connection: ConnectionID) {
+    private mutating func handleWelcome(
+        _ welcome: ServerHello, from endpoint: EndpointIndex, over connection: ConnectionID
+    ) {
         let versions = ProtocolRange.current
         guard (versions.oldest...versions.newest).contains(welcome.protocolVersion) else {
-            return disconnect(index, at: context.now, EndpointFailure(.incompatible, "incompatible protocol version"))
+            return disconnect(
+                endpoint, at: context.now, EndpointFailure(.incompatible, "incompatible protocol version"))
         }
         if pinnedCluster == .uninitialized, welcome.cluster != .uninitialized {
             let reason = "not used, because this server's own node is starting, or has not joined a cluster yet"
-            return disconnect(index, at: context.now, EndpointFailure(.notReady, reason))
+            return disconnect(endpoint, at: context.now, EndpointFailure(.notReady, reason))
         }
         cluster.adopt(welcome.cluster)
         if welcome.cluster == cluster.id {
-            recordCluster(of: welcome, at: index)
-        } else if welcome.cluster != .uninitialized, !changeCluster(after: welcome, from: index) {
-            disconnect(index, at: context.now, EndpointFailure(.otherCluster, "the node belongs to another cluster"))
+            recordCluster(of: welcome, at: endpoint)
+        } else if welcome.cluster != .uninitialized, !changeCluster(after: welcome, from: endpoint) {
+            disconnect(endpoint, at: context.now, EndpointFailure(.otherCluster, "the node belongs to another cluster"))
             return
         }
         survey.record(welcome, now: context.now)
-        if let original = connections.existingConnection(to: welcome.node), !requests.isPinned(index) {
+        if let original = connections.existingConnection(to: welcome.node), !requests.hasRequest(pinnedTo: endpoint) {
             guard connections.timeUntilDead(original, now: context.now) <= .zero else {
-                connections.closeDuplicate(index, of: original, shortestTTL: leases.shortestTTL, &context)
-                return watches.handleDisconnection(of: index, at: context.now)
+                connections.closeDuplicate(endpoint, of: original, shortestTTL: leases.shortestTTL, &context)
+                return watches.handleDisconnection(of: endpoint, at: context.now)
             }
             disconnect(original, at: context.now)
         }
-        connections.open(index, connection, welcome, now: context.now)
-        // The failures of earlier dials of the same address are over.
-        failures.removeAll { connections.isFurtherLane($0.endpoint) }
-        refusals.recordAcceptance(by: index)
+        connections.open(endpoint, connection, welcome, now: context.now)
+        failures.recordAcceptance(by: endpoint, in: connections)
         warning = nil
         identity = welcome.identity
         cluster.apply(welcome)
-        handleLeaderReport(welcome.leader, from: index)
+        handleLeaderReport(welcome.leader, from: endpoint)
     }
 
-    private mutating func handlePong(_ pong: Pong, from index: Int) {
-        guard connections.handlePong(pong.correlation, from: index) else { return }
+    private mutating func handlePong(_ pong: Pong, from endpoint: EndpointIndex) {
+        guard connections.recordPong(pong.correlation, from: endpoint) else { return }
         cluster.recordLogTime(pong.logTime)
-        handleLeaderReport(pong.leader, from: index)
+        handleLeaderReport(pong.leader, from: endpoint)
     }
 
     /// Handles what a node reports without being asked: watched events, and grants of queued claims.
     private mutating func handlePush(
-        _ body: RawSpan, from index: Int, over connection: ConnectionID
+        _ body: RawSpan, from endpoint: EndpointIndex, over connection: ConnectionID
     ) throws(ByteDecodingError) {
         let push: ServerPush
         do throws(ByteDecodingError) { push = try ServerPush(decoding: body) } catch {
@@ -121,7 +122,7 @@ extension ClientCore {
         switch push {
         case .warning(let text): warning = text
         case .granted(let notice): handleGrantNotice(notice, now: context.now)
-        case .events, .progress, .compacted: try receiveWatchFrame(.push, body, from: index, over: connection)
+        case .events, .progress, .compacted: try receiveWatchFrame(.push, body, from: endpoint, over: connection)
         }
     }
 }

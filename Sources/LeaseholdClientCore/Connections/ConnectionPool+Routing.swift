@@ -1,164 +1,248 @@
 import LeaseholdBase
 
-/// Where requests can go, and when the connections need attention.
+/// The way of one attempt.
+struct Route: Sendable {
+    let endpoint: EndpointIndex
+    let connection: ConnectionID
+    /// Whether the node is asked to forward the request to the leader.
+    let isForwarded: Bool
+}
+
+/// What the choice of a node depends on, for one request.
+struct RouteQuery {
+    let target: RequestTarget
+    /// Whether followers forward this kind of request.
+    let isForwardable: Bool
+    /// Whether a delay would lose or block a lease.
+    let isUrgent: Bool
+    let isManagedRenewal: Bool
+    /// Whether an earlier attempt has failed.
+    let hasFailed: Bool
+    /// Grows with each attempt, so that each one tries another node first.
+    let attemptNumber: Int
+    /// All requests of the client.
+    let pendingRequestCount: Int
+}
+
+/// What earlier attempts have shown about all endpoints together.
+struct RouteHistory: Sendable {
+    /// When an attempt last timed out. Nodes that have not answered since may be unreachable too.
+    fileprivate var lastTimeoutAt = MonotonicTime.zero
+    /// The endpoint that was the first to answer the last managed renewal.
+    fileprivate var renewalEndpoint: EndpointIndex?
+}
+
+/// To which node the next attempt of a request goes.
+///
+/// Only open connections count. The first of these rules that finds a node decides:
+///
+/// 1. A pinned request goes to its endpoint, and nowhere else.
+/// 2. A managed renewal goes to the follower that answered the last one, unless the client is looking for the leader. Otherwise
+///    each slow moment would move more of a fleet to the leader, which has the most work.
+/// 3. The request goes to the leader directly. That is skipped if the direct path has failed recently and a follower can
+///    forward. It is also skipped for a stale read that has failed, because a busy leader may refuse such reads.
+/// 4. The request goes to a follower that can forward it. A client that prefers the leader first waits a moment for its
+///    connection to the leader. A stale read is never forwarded.
+/// 5. A stale read, or an urgent command, goes to any node that has answered since the last timeout. That node may know the
+///    leader sooner than a ping would show.
+///
+/// Otherwise the request waits, and `ClientCore+Dialing.swift` looks for a better node.
+///
+/// A follower *can forward* if it has named a leader, has answered since the last timeout, is not pausing after a failure to
+/// forward, and its ``CircuitBreaker`` admits requests. The second half of this file records the events behind these
+/// conditions. The answer to a forwarded request is treated like any other: the validity of a lease counts from this client's
+/// sending, and an attempt whose answer is lost stays unknown.
 extension ConnectionPool {
-    /// The leader, if requests should go to it directly: it is connected, and no follower is a better way to it.
-    func directLeader(now: MonotonicTime) -> Int? {
-        guard let leader, endpoints[leader].isLeader, endpoints[leader].openConnection != nil else { return nil }
-        let isUsable =
-            endpoints[leader].breaker.wouldAdmit(now: now)
-            && endpoints[leader].directPath.isUsable(lastAnsweredAt: endpoints[leader].lastAnsweredAt, now: now)
-        return isUsable || forwarder(now: now) == nil ? leader : nil
+    // MARK: Choosing a node
+
+    /// Returns the way for the next attempt of a request. Nil if the request has to wait.
+    func route(for query: RouteQuery, now: MonotonicTime) -> Route? {
+        if let pinned = query.target.pinnedEndpoint { return route(to: pinned, isForwarded: false) }
+        if query.isManagedRenewal, let follower = usualForwarder(now: now) {
+            return route(to: follower, isForwarded: true)
+        }
+
+        let isStaleRead = query.target == .anyNode
+        let avoidsLeader = isStaleRead && query.hasFailed
+        if !avoidsLeader, let leader = directLeader(now: now) { return route(to: leader, isForwarded: false) }
+
+        let mayForward = query.isForwardable && !isStaleRead
+        if mayForward, !awaitsDirectPath(now: now), let follower = forwarder(now: now) {
+            return route(to: follower, isForwarded: true)
+        }
+
+        // A client that stops during an election may have thousands of releases. They would keep the nodes from electing one.
+        let isAmongFew = query.isManagedRenewal || query.pendingRequestCount <= ClientLimits.leaderlessRequests
+        guard isStaleRead || (query.isUrgent && isAmongFew) else { return nil }
+        return responsiveEndpoint(from: query.attemptNumber).flatMap { route(to: $0, isForwarded: mayForward) }
     }
 
-    /// A connected follower that can forward requests to the leader.
-    func forwarder(now: MonotonicTime) -> Int? {
-        guard !endpoints.isEmpty else { return nil }
-        // Clients begin at different endpoints, which spreads them over the followers.
-        let first = Int(instance.rawValue % UInt64(endpoints.count))
-        for step in endpoints.indices {
-            let index = (first + step) % endpoints.count
-            if canForward(index, now: now) { return index }
+    private func route(to index: EndpointIndex, isForwarded: Bool) -> Route? {
+        endpoints[index].openConnection.map { Route(endpoint: index, connection: $0, isForwarded: isForwarded) }
+    }
+
+    /// The follower at which a client keeps renewing, while it does not look for the leader.
+    private func usualForwarder(now: MonotonicTime) -> EndpointIndex? {
+        guard let index = routeHistory.renewalEndpoint, !wantsLeader(now: now), canForward(index, now: now) else {
+            return nil
+        }
+        return index
+    }
+
+    /// The leader, if it is connected, and no follower is a better way to it.
+    private func directLeader(now: MonotonicTime) -> EndpointIndex? {
+        guard let leader, isOpen(leader) else { return nil }
+        let isPathUsable = endpoints[leader].directPath.isUsable(
+            lastAnsweredAt: endpoints[leader].lastAnsweredAt, now: now)
+        let isHealthy = isPathUsable && breakerWouldAdmit(at: leader, now: now)
+        return isHealthy || forwarder(now: now) == nil ? leader : nil
+    }
+
+    /// Whether requests wait for a connection to the leader, whose dial has not failed and has not taken too long.
+    private func awaitsDirectPath(now: MonotonicTime) -> Bool {
+        guard configuration.prefersLeader, let index = leadership.likelyLeader else { return false }
+        guard endpoints[index].dialFailures == 0, endpoints[index].directPath.failures == 0 else { return false }
+        if let since = endpoints[index].connectingSince { return now - since < hedgeDelay }
+        return isIdle(index)
+    }
+
+    /// A follower that can forward requests. Clients begin their search at different endpoints, which spreads them out.
+    private func forwarder(now: MonotonicTime) -> EndpointIndex? {
+        guard count > 0 else { return nil }
+        let first = Int(instance.rawValue % UInt64(count))
+        for step in 0..<count where canForward(endpoint(wrapping: first + step), now: now) {
+            return endpoint(wrapping: first + step)
         }
         return nil
     }
 
+    private func responsiveEndpoint(from position: Int) -> EndpointIndex? {
+        (0..<count).lazy.map { endpoint(wrapping: position + $0) }.first(where: isResponsive)
+    }
+
     /// Whether an endpoint is connected, and has answered since the last timeout.
-    func isResponsive(_ index: Int) -> Bool {
-        endpoints[index].openConnection != nil && endpoints[index].lastAnsweredAt > lastTimeoutAt
+    private func isResponsive(_ index: EndpointIndex) -> Bool {
+        isOpen(index) && hasAnswered(index, after: routeHistory.lastTimeoutAt)
     }
 
     /// Whether a node can forward requests to the leader, as far as this client knows.
-    func canForward(_ index: Int, now: MonotonicTime) -> Bool {
-        endpoints[index].knowsLeader && isResponsive(index)
-            && now >= endpoints[index].forwardingPausedUntil && endpoints[index].breaker.wouldAdmit(now: now)
+    func canForward(_ index: EndpointIndex, now: MonotonicTime) -> Bool {
+        guard endpoints[index].forwarding.knowsLeader, now >= endpoints[index].forwarding.pausedUntil else {
+            return false
+        }
+        return isResponsive(index) && breakerWouldAdmit(at: index, now: now)
     }
 
-    /// Whether requests currently go through a follower. The client does not search for another leader meanwhile.
+    func breakerWouldAdmit(at index: EndpointIndex, now: MonotonicTime) -> Bool {
+        endpoints[index].breaker.wouldAdmit(now: now)
+    }
+
+    /// Whether a request for the leader can be sent, directly or through a follower.
+    func hasRoute(now: MonotonicTime) -> Bool { directLeader(now: now) != nil || forwarder(now: now) != nil }
+
+    /// Whether requests for the leader currently go through a follower.
     func isForwarding(now: MonotonicTime) -> Bool { directLeader(now: now) == nil && forwarder(now: now) != nil }
 
-    /// Whether requests wait for a connection to the leader, which has not failed and has not taken too long.
-    func awaitsDirectPath(now: MonotonicTime) -> Bool {
-        guard configuration.prefersLeader, let index = leader ?? reportedLeader else { return false }
-        guard endpoints[index].dialFailures == 0, endpoints[index].directPath.failures == 0 else { return false }
-        if let since = endpoints[index].connectingSince { return now - since < hedgeDelay }
-        return endpoints[index].isIdle
+    /// Whether the client knows where to send its next request for the leader, even if it must dial first.
+    func knowsNextNode(now: MonotonicTime) -> Bool { leader != nil || forwarder(now: now) != nil }
+
+    /// Whether a route leads to the leader, has not failed, and is not the one that the last renewal took.
+    func isUntriedWayToLeader(_ route: Route, now: MonotonicTime) -> Bool {
+        let leadsToLeader = !route.isForwarded || canForward(route.endpoint, now: now)
+        let isUntried =
+            route.endpoint != routeHistory.renewalEndpoint && !endpoints[route.endpoint].forwarding.hasFailed
+        return leadsToLeader && isUntried
     }
 
-    /// Whether the address may belong to a load balancer, so that the next connection may reach another node. True for
-    /// a configured address that has reached different nodes before, or that is the only one.
-    func mayReachAnotherNode(_ index: Int) -> Bool {
-        !endpoints[index].isDiscovered && (hasLoneEndpoint || endpoints[index].hasChangedNodes)
+    // MARK: Events in favour of a node
+
+    /// Lets a request pass the circuit breaker of an endpoint. If the breaker was open, that request is its probe.
+    mutating func admitRequest(to index: EndpointIndex, timeout: Nanoseconds, now: MonotonicTime) {
+        _ = endpoints[index].breaker.admit(now: now, waiting: timeout)
     }
 
-    /// Whether every address is connected, or was tried since a time.
-    func wereAllTried(since time: MonotonicTime) -> Bool {
-        let tried = endpoints.filter { $0.openConnection != nil || $0.triedAt.map { $0 >= time } == true }.map(
-            \.address)
-        return endpoints.allSatisfy { tried.contains($0.address) }
+    /// Records any answer to a request. It closes the circuit breaker.
+    mutating func recordAnswer(from index: EndpointIndex) { endpoints[index].recordAnswer() }
+
+    /// Records that a node has served or forwarded a request.
+    mutating func recordUsefulAnswer(from index: EndpointIndex, isFromLeader: Bool) {
+        demand.recordAnswer(isFromLeader: isFromLeader)
+        dialTiming.recordAnswer()
+        endpoints[index].forwarding.recordSuccess()
+        endpoints[index].reconnection = Reconnection()
+        guard isLane(index) else { return }
+        // The address works. At the next silence, any lane may be dialed at once.
+        for lane in indices where isLane(lane) { endpoints[lane].forgiveDialFailures() }
     }
 
-    /// The search for a node dials the endpoint with the lowest rank first. An address that has failed less often is faster.
-    /// A discovered address may be out of reach for the client of a load balancer.
-    func dialRank(_ index: Int) -> (Int, Int) { (endpoints[index].dialFailures, endpoints[index].isDiscovered ? 1 : 0) }
+    /// Records which node was the first to answer a managed renewal. Later renewals prefer it.
+    mutating func recordFirstRenewalAnswer(from index: EndpointIndex) { routeHistory.renewalEndpoint = index }
 
-    /// The least time between two dials or pings of a client with ``patience``. It leaves time for further dials before
-    /// the deadline of a renewal.
-    var patientPause: Nanoseconds { Swift.min(patience, affordableSilence, dialTiming.longestTimeout) / 2 }
+    // MARK: Events against a node
 
-    /// How long a dial may take before the next endpoint is dialed too.
-    var hedgeDelay: Nanoseconds { Swift.max(dialTiming.hedgeDelay, patientPause) }
+    /// Records that a connection was lost with a request in flight.
+    mutating func recordLostRequest(at index: EndpointIndex, time: MonotonicTime, _ random: inout RandomSource) {
+        endpoints[index].breaker.recordFailure(now: time, &random)
+    }
 
-    /// When the dial, the handshake or the ping of an endpoint times out, if one is pending.
-    ///
-    /// A slow node may be about to answer. So a client with ``patience`` keeps the connection longer, and tries
-    /// other nodes meanwhile.
-    func timeout(of endpoint: Endpoint) -> MonotonicTime? {
-        let shortest = patience * 3 / 2
-        switch endpoint.state {
-        case .idle: return nil
-        case .dialing(let since):
-            return since + Swift.max(endpoint.dialTimeout, Swift.min(shortest, dialTiming.longestTimeout))
-        case .handshaking(_, let since):
-            return since + Swift.max(endpoint.dialTimeout, patience * 5 / 2)
-        case .open: return endpoint.ping.map { Swift.max($0.expiresAt, $0.sentAt + shortest) }
+    mutating func recordRefusedRenewal(at index: EndpointIndex) { endpoints[index].forwarding.recordRefusedRenewal() }
+
+    /// Stops using a follower for a while, because it has failed to forward a request.
+    mutating func recordForwardingFailure(
+        at index: EndpointIndex, isTimeout: Bool, shortestTTL: @autoclosure () -> Nanoseconds?,
+        _ context: inout ClientContext
+    ) {
+        if !isTimeout { demand.recordUselessNode(now: context.now) }
+        endpoints[index].forwarding.recordFailure(isTimeout: isTimeout, now: context.now, &context.random)
+        scheduleReconnection(index, shortestTTL: shortestTTL(), &context)
+    }
+
+    /// Records that an attempt was not answered in time.
+    mutating func recordTimeout(
+        of attempt: Attempt, shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext
+    ) {
+        let index = attempt.route.endpoint
+        if attempt.route.isForwarded {
+            // Either the follower does not reach the leader, or this client does not reach the follower.
+            recordForwardingFailure(at: index, isTimeout: true, shortestTTL: shortestTTL(), &context)
+            suspectAllConnections(now: context.now)
         }
+        // A node that has answered anything since is only slow with this request.
+        guard endpoints[index].openConnection == attempt.route.connection, !hasAnswered(index, after: attempt.sentAt)
+        else { return }
+        context.marks.hit(.attemptTimedOut)
+        suspectAllConnections(now: context.now)
+        endpoints[index].breaker.recordFailure(now: context.now, &context.random)
+        if endpoints[index].breaker.admitsAt != nil { context.marks.hit(.breakerOpened) }
+        guard leadership.stopFollowing(index) else { return }
+        endpoints[index].schedulePing(at: context.now)
+        pauseDirectPath(to: index, atLeast: DirectPath.pauseAfterTimeout, at: context.now, &context)
     }
 
-    /// Until when no other node is dialed, because a recent dial may still succeed. Nil if there is no such dial.
-    func hedgeEnd(now: MonotonicTime) -> MonotonicTime? {
-        var end = now
-        for index in endpoints.indices { end = Swift.max(end, hedgeEnd(of: index) ?? now) }
-        return end > now ? end : nil
+    /// Pauses the direct path after a managed renewal has timed out on it. That applies even if the leader has answered
+    /// something since, because the path may lose only large requests.
+    mutating func recordRenewalTimeout(over route: Route, _ context: inout ClientContext) {
+        guard !route.isForwarded, route.endpoint == leader else { return }
+        pauseDirectPath(to: route.endpoint, atLeast: DirectPath.pauseAfterTimeout, at: context.now, &context)
     }
 
-    /// Until when the dial of an endpoint is the only one. Nil if the endpoint is not being dialed.
-    private func hedgeEnd(of index: Int) -> MonotonicTime? {
-        // A client that is merely far from its lone endpoint must not end up with several connections to it.
-        let delay = isLane(index) ? Swift.max(hedgeDelay, configuration.dialTimeout / 2) : hedgeDelay
-        return endpoints[index].connectingSince.map { $0 + delay }
+    /// Records that the direct path to the leader has failed. Followers forward requests until it is tried again.
+    mutating func pauseDirectPath(
+        to index: EndpointIndex, atLeast pause: Nanoseconds = .zero, at time: MonotonicTime,
+        _ context: inout ClientContext
+    ) {
+        guard hasReachedNode else { return }
+        endpoints[index].directPath.recordFailure(pausingAtLeast: pause, now: time, &context.random)
     }
 
-    /// Returns the endpoint of a dial that is still wanted.
-    func dialingEndpoint(_ id: DialID) -> Int? {
-        let index = Int(id.slot)
-        guard index < endpoints.count, endpoints[index].dialGeneration == id.dial,
-            case .dialing = endpoints[index].state
-        else { return nil }
-        return index
+    /// Uses no connection for forwarding until it has answered again, and pings all of them soon. What cuts a client off from
+    /// one node often cuts it off from others.
+    private mutating func suspectAllConnections(now: MonotonicTime) {
+        guard hasReachedNode else { return }
+        routeHistory.lastTimeoutAt = now
+        for index in indices where endpoints[index].nextPingAt > now { endpoints[index].schedulePing(at: now) }
     }
 
-    /// When the direct path to the leader is tried again.
-    func nextDirectPathProbe(_ index: Int) -> MonotonicTime {
-        let endpoint = endpoints[index]
-        if endpoint.isIdle { return Swift.max(endpoint.directPath.retryAt, endpoint.nextDialAt) }
-        guard endpoint.openConnection != nil, endpoint.ping == nil else { return .never }
-        return Swift.max(endpoint.directPath.retryAt, endpoint.nextPingAt)
-    }
-
-    /// When a connection next needs attention.
-    func nextDeadline(hasReadyRequests: Bool, needsSpare: Bool = false, now: MonotonicTime) -> MonotonicTime {
-        // What was due in this turn has been done. A deadline in the past would keep the client from sleeping.
-        let soonest = now + .milliseconds(1)
-        var deadline = MonotonicTime.never
-        for endpoint in endpoints { deadline = Swift.min(deadline, timeout(of: endpoint) ?? .never) }
-        guard wantsLeader(now: now) else {
-            let quiet = nextQuietDeadline(hasReadyRequests: hasReadyRequests, needsSpare: needsSpare, now: now)
-            return Swift.min(deadline, Swift.max(quiet, soonest))
-        }
-        let isForwarding = isForwarding(now: now)
-        if isForwarding, let index = leader ?? reportedLeader {
-            deadline = Swift.min(deadline, Swift.max(nextDirectPathProbe(index), soonest))
-        }
-        let isSearching = leader.map { endpoints[$0].openConnection == nil } ?? true
-        if needsSpare, !isForwarding, !isSearching, let spare = nextSpareDial {
-            deadline = Swift.min(deadline, Swift.max(spare.at, soonest))
-        }
-        let isConnecting = hedgeEnd(now: now) != nil
-        // While a recent dial of the leader may still succeed, no other node is asked.
-        let awaitsLeader = leader.flatMap { endpoints[$0].connectingSince }.map { now - $0 < hedgeDelay } ?? false
-        for (index, endpoint) in endpoints.enumerated() {
-            if isSearching, let since = endpoint.connectingSince, since + hedgeDelay > now {
-                deadline = Swift.min(deadline, since + hedgeDelay)
-            }
-            if isSearching, let end = hedgeEnd(of: index), end > now { deadline = Swift.min(deadline, end) }
-            if isForwarding { continue }
-            if isSearching {
-                if hasReadyRequests, endpoint.knowsLeader, endpoint.forwardingPausedUntil > now {
-                    deadline = Swift.min(deadline, endpoint.forwardingPausedUntil)
-                }
-                if awaitsLeader { continue }
-                deadline = Swift.min(deadline, Swift.max(endpoint.reconnectAt, soonest))
-                if endpoint.isIdle, !isConnecting {
-                    deadline = Swift.min(deadline, Swift.max(nextDialTime(index), soonest))
-                }
-                if endpoint.openConnection != nil, endpoint.ping == nil {
-                    deadline = Swift.min(deadline, Swift.max(endpoint.nextPingAt, soonest))
-                }
-            } else if hasReadyRequests, let admitsAt = endpoint.breaker.admitsAt, admitsAt > now {
-                deadline = Swift.min(deadline, Swift.max(admitsAt, soonest))
-            }
-        }
-        return deadline
-    }
+    /// Whether any node has ever completed a handshake. Until then, there is no follower to turn to.
+    private var hasReachedNode: Bool { endpoints.contains { $0.node != nil } }
 }

@@ -28,8 +28,9 @@ struct DialTiming: Sendable {
         return initial.timeout * Self.maxTimeoutFactor
     }
 
+    /// Doubles both times after a dial has timed out.
     /// - Parameters:
-    ///   - shortestTTL: The next dial begins within a tenth of it, and a dial takes a quarter at most.
+    ///   - shortestTTL: Limits the hedge delay to a tenth of this time, and the timeout to a quarter.
     ///   - endpointCount: The known endpoints, also the discovered ones.
     mutating func recordTimeout(shortestTTL: Nanoseconds?, endpointCount: Int) {
         #if PLANTED_BUGS
@@ -47,7 +48,8 @@ struct DialTiming: Sendable {
     /// Records that a connection was opened.
     mutating func recordSuccess() { (timeout, hedgeDelay) = initial }
 
-    /// Records that a connection works. Dials of a leader behind a firewall must not delay the search when it ends.
+    /// Resets the hedge delay, because a connection works. Otherwise the failed dials of a leader behind a firewall would delay
+    /// the search for another node when that connection ends.
     mutating func recordAnswer() { hedgeDelay = initial.hedgeDelay }
 
     /// How long the dial of a spare connection waits: a random time, up to two TTLs.

@@ -21,7 +21,7 @@ struct DirectPath: Sendable {
     /// Whether requests may use the path: it has not failed, or the node has answered since, and the pause is
     /// over.
     func isUsable(lastAnsweredAt: MonotonicTime, now: MonotonicTime) -> Bool {
-        failures == 0 || now >= retryAt && lastAnsweredAt > failedAt
+        failures == 0 || (now >= retryAt && lastAnsweredAt > failedAt)
     }
 
     /// Records that the leader is connected. Returns whether the path works again after a failure.

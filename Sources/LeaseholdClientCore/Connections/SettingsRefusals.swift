@@ -11,9 +11,9 @@ struct SettingsRefusals: Sendable {
         var lastAt: MonotonicTime
     }
 
-    /// Refusals in a row. The address may belong to a load balancer, and only one of its nodes may refuse.
+    /// How many refusals in a row an endpoint needs. One is not enough: behind a load balancer, a single node may refuse.
     private static let minCount = 3
-    /// An older refusal may be about other credentials. A client with requests dials each endpoint every second.
+    /// For how long a refusal counts. An older one may be about other credentials. A client with requests dials each endpoint every second.
     private static let maxAge = Nanoseconds.seconds(2)
     /// How long the refusals must last if the settings have worked before. Credentials are probably being replaced.
     private static let replacementTime = Nanoseconds.seconds(3)
@@ -25,21 +25,30 @@ struct SettingsRefusals: Sendable {
     /// Whether all endpoints have refused the client, and nothing else has happened since.
     private(set) var isUnanimous = false
 
-    mutating func recordAcceptance(by index: Int) { (series[index], isUnanimous, wasAccepted) = (nil, false, true) }
+    mutating func recordAcceptance(by endpoint: EndpointIndex) {
+        endSeries(at: endpoint)
+        wasAccepted = true
+    }
 
     /// Records the end of a connection or a dial.
-    mutating func recordEnd(at index: Int, of endpointCount: Int, isRefusal: Bool, now: MonotonicTime) {
-        guard isRefusal else { return (series[index], isUnanimous) = (nil, false) }
-        var current = series[index] ?? Series(since: now, lastAt: now)
+    mutating func recordEnd(at endpoint: EndpointIndex, of endpointCount: Int, isRefusal: Bool, now: MonotonicTime) {
+        guard isRefusal else { return endSeries(at: endpoint) }
+        var current = series[endpoint.rawValue] ?? Series(since: now, lastAt: now)
         if now - current.lastAt > Self.maxAge { current.since = now }
-        (current.count, current.lastAt) = (current.count + 1, now)
-        series[index] = current
+        current.count += 1
+        current.lastAt = now
+        series[endpoint.rawValue] = current
         let minDuration = wasAccepted ? Self.replacementTime : .zero
         isUnanimous = series[..<endpointCount].allSatisfy { series in
             guard let series else { return false }
-            return series.count >= Self.minCount && now - series.lastAt <= Self.maxAge
-                && now - series.since >= minDuration
+            let isRecent = now - series.lastAt <= Self.maxAge
+            let hasLasted = series.count >= Self.minCount && now - series.since >= minDuration
+            return isRecent && hasLasted
         }
+    }
 
+    private mutating func endSeries(at endpoint: EndpointIndex) {
+        series[endpoint.rawValue] = nil
+        isUnanimous = false
     }
 }

@@ -56,6 +56,9 @@ package struct ClientContext: Sendable {
         return correlationCount << 16 | UInt64(slot)
     }
 
+    /// The slot in a correlation ID.
+    static func slot(of correlation: UInt64) -> Int { Int(correlation & 0xFFFF) }
+
     /// The slots of messages that belong to no request. They are above the slot of any request.
     enum CorrelationSlot {
         static let ping = 0xFFFF

@@ -21,14 +21,15 @@ extension ClientCore {
     package var predecessorID: ClusterID { cluster.predecessor }
 
     /// Whether a node has ever accepted the client.
-    package var wasAccepted: Bool { refusals.wasAccepted }
+    package var wasAccepted: Bool { failures.wasAccepted }
     /// The node that must answer a dial, if another node has directed the client to it. Otherwise any node may.
-    package func expectedNode(of endpoint: DialID) -> NodeID? {
-        connections.dialingEndpoint(endpoint).flatMap { connections.endpoints[$0].expectedNode }
+    package func expectedNode(of dial: DialID) -> NodeID? {
+        connections.endpoint(of: dial).flatMap { connections.expectedNode(at: $0) }
     }
-    /// Tells apart the connections to one address: the dials of different lanes must not share a connection.
-    package func lane(of endpoint: DialID) -> Int {
-        connections.dialingEndpoint(endpoint).flatMap { connections.isLane($0) ? $0 : nil } ?? 0
+    /// Numbers the connections to one address from zero. The dials of different lanes must not share a connection.
+    package func lane(of dial: DialID) -> Int {
+        guard let endpoint = connections.endpoint(of: dial), connections.isLane(endpoint) else { return 0 }
+        return endpoint.rawValue
     }
     /// The addresses that lead to connected nodes. The dial of a name tries them last.
     package var occupiedAddresses: [String] { connections.occupiedAddresses }
@@ -39,9 +40,9 @@ extension ClientCore {
     /// The newest log time that a node has reported.
     package var newestLogTime: LogTime { cluster.newestLogTime }
     /// The addresses of the cluster, configured and discovered.
-    package var knownAddresses: [String] { connections.endpoints.map(\.address) }
+    package var knownAddresses: [String] { connections.addresses }
     /// The leader, if a connected node has reported it.
-    package var knownLeader: NodeID? { connections.leader == nil ? nil : connections.reportedNode }
+    package var knownLeader: NodeID? { connections.leader == nil ? nil : connections.reportedLeaderID }
     /// Counters since the start.
     package var counts: ClientCounts { context.counts }
 
@@ -53,16 +54,16 @@ extension ClientCore {
     /// All requests in flight, those that the client makes itself included.
     package var activeRequestCount: Int { requests.count }
     /// The most requests that were in flight at the same time.
-    package var requestSlotCount: Int { requests.indices.count }
+    package var requestSlotCount: Int { requests.rowCount }
     /// The last refusal of a request that is being retried.
     package func lastRefusal(of request: RequestHandle) -> Refusal? {
-        requests.index(of: request).flatMap { requests[$0].lastRefusal }
+        requests.index(of: request).flatMap { requests[$0].attempts.lastRefusal }
     }
     /// Held leases, and acquires in flight that ask for one.
     package var reservedLeaseCount: Int { leases.reservedCount }
-    package var endpointCount: Int { connections.endpoints.count }
+    package var endpointCount: Int { connections.count }
     /// The most attempts of one request that may still be answered.
-    package var maxAttemptsInFlight: Int { requests.indices.map { requests[$0].attempts.count }.max() ?? 0 }
+    package var maxAttemptsInFlight: Int { requests.indices.map { requests[$0].attempts.inFlight.count }.max() ?? 0 }
 
     /// Describes an invariant that does not hold, if there is one. For tests and the simulator.
     /// - Complexity: O(requests + leases + watches)

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+import LeaseholdWire
 
 /// A client without I/O: it decides what to send to which node and when, and which leases the client holds.
 ///
@@ -19,8 +20,13 @@ package import LeaseholdBase
 /// suspension. The validity of leases depends on both (trap 67).
 ///
 /// Each part of the state belongs to a component that knows nothing of requests and leases elsewhere: ``ClusterView``,
-/// ``ConnectionPool``, ``RequestTable``, ``LeaseTable`` and ``WatchTable``. The core defines the order of a turn, and
-/// passes on what concerns several of them.
+/// ``ConnectionPool``, ``EndpointFailures``, ``RequestTable``, ``LeaseTable`` and ``WatchTable``. The core defines the order of a
+/// turn, and passes on what concerns several of them. To learn how the client works, read these four files:
+///
+/// - `RequestTable.swift`: the phases of a request, and what moves it between them.
+/// - `ClientCore+Attempts.swift`: why a request waits, and when it is repeated or given up.
+/// - `ConnectionPool+Routing.swift`: to which node the next attempt goes.
+/// - `ClientCore+Dialing.swift`: which connections exist, and when another one is opened.
 package struct ClientCore: Sendable {
     /// When the next turn is due, as of the last ``endTurn(now:)``.
     package internal(set) var deadline = MonotonicTime.never
@@ -28,15 +34,11 @@ package struct ClientCore: Sendable {
     package internal(set) var instance: ClientInstance
     /// Whether an acquire was submitted since the last ``setNonce(_:)``.
     package internal(set) var needsNonce = false
-    var nonce: UInt64 = 0
-    /// That the certificate or credential of the newest connection will soon end, if a node has said so.
+    private(set) var nonce: UInt64?
+    /// A node's warning that the certificate or credential of the newest connection will soon expire.
     package internal(set) var warning: String?
     /// The identity of this client, as a node has last named it. Empty before that, and for an anonymous client.
     package internal(set) var identity = ""
-    /// The newest failure of each endpoint since the last outcome of a command, oldest first.
-    var failures: [(endpoint: Int, failure: EndpointFailure)] = []
-    /// Whether a node has reported an outage in this turn, and requests should fail because of it.
-    var hasOutageReport = false
 
     let configuration: ClientConfiguration
     /// The output of the turn. Hot loops in other modules read it here: a `package` getter is not inlined, so calling it
@@ -48,16 +50,20 @@ package struct ClientCore: Sendable {
     var survey: ClusterSurvey
     var clusterReports = ClusterReports()
     var connections: ConnectionPool
-    var refusals = SettingsRefusals()
+    var failures: EndpointFailures
     var requests: RequestTable
     var leases: LeaseTable
+    /// The queued claims that nodes have reported as granted since the last turn. Never iterated.
+    var grantNotices: [ClaimID: GrantNotice] = [:]
     var watches: WatchTable
     var watchBacklog = WatchBacklog()
 
     /// Whether the client still accepts acquires.
     var isAcquiring = true
     var isShutDown = false
-    /// The last turn had more to send than its limit allows.
+    /// Whether the client needs no connection until its next renewal. That spreads the dials after a node has failed.
+    var connectsOnDemand = false
+    /// Whether the last turn had more to send than its limit allows.
     var hasUnsentRequests = false
 
     /// Creates a client without connections. The caller draws the instance and the seed at random.
@@ -71,7 +77,8 @@ package struct ClientCore: Sendable {
         survey = ClusterSurvey(configuration)
         connections = ConnectionPool(configuration, instance: instance, &context.random)
         requests = RequestTable(configuration, now: now)
-        leases = LeaseTable(stopMargin: configuration.stopMargin)
+        failures = EndpointFailures(configuration)
+        leases = LeaseTable(configuration)
         watches = WatchTable(configuration)
     }
 
@@ -82,7 +89,7 @@ package struct ClientCore: Sendable {
     package mutating func endTurn(now: MonotonicTime) {
         guard !isShutDown else { return }
         followGrantNotices(now: now)
-        // One timer can make another one due at once: an attempt that fails, the next renewal.
+        // One timer can make another one due at once. For example, an attempt that times out can start the next renewal.
         for _ in 0..<4 {
             advance(to: now)
             handleWatchBacklog()
@@ -91,7 +98,7 @@ package struct ClientCore: Sendable {
             if context.now < requests.nextDeadline, context.now < leases.nextDeadline { break }
         }
         if survey.isRunning { survey.continueRound(for: cluster, &context) }
-        if hasOutageReport { failRequestsInOutage() }
+        giveUpIfOutageWasReported()
         sendRequests()
         maintainQuietConnections()
         let handledUntil = watchBacklog.first?.arrival.time ?? context.now
@@ -105,22 +112,18 @@ package struct ClientCore: Sendable {
     private var nextDeadline: MonotonicTime {
         if hasWatchBacklog, configuration.watchedBytesPerTurn > 0 { return context.now }
         var next = Swift.min(requests.nextDeadline, leases.nextDeadline, survey.deadline(now: context.now))
-        if hasWork {
-            let hasReadyRequests = requests.hasReadyRequests
-            next = Swift.min(
-                next,
-                connections.nextDeadline(
-                    hasReadyRequests: hasReadyRequests, needsSpare: needsSpareConnection, now: context.now))
-        }
-        next = Swift.min(next, watches.nextDeadline(connections, now: context.now))
+        next = Swift.min(next, nextConnectionDeadline, watches.nextDeadline(connections, now: context.now))
         return hasUnsentRequests ? Swift.min(next, context.now + .milliseconds(1)) : next
     }
 
     /// Gives the client a number from the system's random source, for the acquires that it sends next.
     ///
     /// Everything in memory may be copied with the process, as in the snapshot of a serverless function. So only a number
-    /// that is drawn after an acquire has begun tells the copies apart.
-    package mutating func setNonce(_ nonce: UInt64) { (self.nonce, needsNonce) = (nonce, false) }
+    /// that is drawn after an acquire has begun tells the copies apart. As in the wire format, zero stands for no nonce.
+    package mutating func setNonce(_ nonce: UInt64) {
+        self.nonce = nonce == 0 ? nil : nonce
+        needsNonce = false
+    }
 
     /// Tells the client the time, without any other event.
     package mutating func tick(now: MonotonicTime) { advance(to: now) }
@@ -146,12 +149,12 @@ package struct ClientCore: Sendable {
         advance(to: now)
         guard !isShutDown else { return }
         isShutDown = true
-        for index in leases.indices where leases[index].isManaged { lose(index, .shutDown) }
+        for index in leases.indices where leases[index].isManaged { leases.lose(index, .shutDown, &context) }
         for index in requests.indices where requests.isActive(index) {
             if requests[index].kind.isInternal {
                 requests.remove(index)
             } else {
-                completeUnanswered(index, .shutDown)
+                giveUp(index, .shutDown)
             }
         }
         connections.closeAll(&context)
@@ -159,7 +162,7 @@ package struct ClientCore: Sendable {
         watches.removeAll()
         watchBacklog = WatchBacklog()
         requests.stopTimers()
-        leases.stopTimers()
+        leases.clearDeadline()
         deadline = .never
     }
 }

@@ -4,7 +4,7 @@ package import LeaseholdBase
 /// Managed leases: those that the client renews until they are lost or released.
 extension ClientCore {
     /// Returns what is known of a managed lease, or nil after its loss.
-    package func lease(_ handle: LeaseHandle) -> HeldLease? { leases.index(of: handle).map { leases[$0].details } }
+    package func lease(_ handle: LeaseHandle) -> HeldLease? { leases.index(of: handle).flatMap { leases[$0].details } }
 
     /// The number of managed leases, without queued claims.
     package var managedLeaseCount: Int { leases.count - requests.queuedCount }
@@ -18,9 +18,7 @@ extension ClientCore {
     /// 52). A lost lease is ignored.
     package mutating func limitRenewal(of lease: LeaseHandle, until end: MonotonicTime, now: MonotonicTime) {
         advance(to: now)
-        guard let index = leases.index(of: lease) else { return }
-        leases[index].renewalLimit = end
-        leases.updateDeadline(index, now: context.now)
+        if let index = leases.index(of: lease) { leases.limitRenewal(of: index, until: end, now: context.now) }
     }
 
     /// Renews a managed lease in this turn, or after the renewal in flight.
@@ -29,72 +27,70 @@ extension ClientCore {
         if let index = leases.index(of: lease) { leases.renewNow(index, now: context.now) }
     }
 
-    /// Reports the loss of a lease.
-    mutating func lose(_ index: Int, _ reason: LossReason) { leases.lose(index, reason, &context) }
-
     /// Loses a lease if the cluster has refused a save or an update because its claim has ended. Otherwise the work would
     /// go on until the next renewal.
     /// - Complexity: O(leases) for such a refusal.
-    mutating func loseLease(ofRefused request: Int, _ error: LeaseError) {
+    mutating func loseLease(ofRefused request: RequestIndex, _ error: LeaseError) {
         let reason: LossReason
         switch error {
         case .ended(let end): reason = LossReason(end)
         case .claimUnknown: reason = .claimUnknown
         default: return
         }
-        guard let claim = requests[request].command?.writingClaim else { return }
-        for index in leases.indices where leases[index].isManaged {
-            // The result of a transfer says how its lease has ended.
-            if case .transferring = leases[index].phase { continue }
-            if leases[index].details.claim == claim.id, leases[index].details.name == claim.name { lose(index, reason) }
+        guard let claim = requests[request].message.command?.writingClaim else { return }
+        // A lease that is being transferred is left out, because the result of the transfer says how it has ended.
+        for lease in leases.indices where leases[lease].isManaged && leases[lease].successor == nil {
+            if leases[lease].claim.reference == claim { leases.lose(lease, reason, &context) }
         }
     }
 
-    /// Loses a lease whose grant arrived too late, and releases it for others (trap 66).
-    mutating func loseUnused(_ lease: LeaseHandle) {
-        guard let index = leases.index(of: lease) else { return }
-        let details = leases[index].details
-        lose(index, .expiredLocally)
-        release(details.claim, of: details.name, ttl: details.ttl)
+    /// Loses a lease that the cluster may still count as held, and releases it for others (trap 66).
+    mutating func loseAndRelease(_ lease: LeaseIndex, _ reason: LossReason) {
+        releaseUnused(leases[lease].claim.reference, ttl: leases[lease].ttl)
+        leases.lose(lease, reason, &context)
     }
 
-    /// Handles expired leases, and then starts the renewals that are due.
+    /// Loses the leases that have expired, and then starts the renewals that are due.
     /// - Complexity: O(leases)
     mutating func handleLeaseTimers() {
         let now = context.now
-        let delay: Nanoseconds = deadline == .never ? .zero : now - deadline
-        leases.beginTimerPass()
-        var (isDue, shortestTTL) = (false, Nanoseconds.zero)
-        for index in leases.indices where leases[index].isActive {
-            if leases[index].isManaged, now >= leases[index].expiresAt {
-                let reason = expiryReason(index, delay: delay)
-                if reason == .expiredLocally { context.marks.hit(.leaseExpiredLocally) }
-                if case .processPaused = reason { context.marks.hit(.pauseDetected) }
-                lose(index, reason)
+        var isAnyDue = false
+        var shortestDueTTL: Nanoseconds?
+        leases.clearDeadline()
+        for lease in leases.indices where leases[lease].isActive {
+            if leases[lease].isManaged, now >= leases[lease].expiresAt {
+                loseExpired(lease)
                 continue
             }
-            if leases.awaitsRenewal(index, now: now), now >= leases[index].nextRenewalAt {
-                isDue = true
-                let ttl = leases[index].details.ttl
-                // Urgent renewals take no other lease along. Otherwise each grant would renew thousands of queued
-                // claims.
-                if !leases[index].isUrgent { shortestTTL = shortestTTL == .zero ? ttl : Swift.min(shortestTTL, ttl) }
+            if leases[lease].awaitsRenewal(now: now), now >= leases[lease].nextRenewalAt {
+                isAnyDue = true
+                // An urgent renewal takes no other claim along. Otherwise each grant would renew thousands of queued claims.
+                if !leases[lease].isUrgent { shortestDueTTL = Swift.min(shortestDueTTL ?? .max, leases[lease].ttl) }
             }
-            leases.updateDeadline(index, now: now)
+            leases.updateDeadline(lease, now: now)
         }
-        if isDue { startRenewals(within: shortestTTL * 37 / 100) }
+        // The window is the longest interval between two renewals: a third of the TTL, plus 10 %.
+        if isAnyDue { startRenewals(within: (shortestDueTTL ?? .zero) * 37 / 100) }
     }
 
-    /// If the client asked for a turn before the lease expired, and got it much later, the process was paused.
-    private func expiryReason(_ index: Int, delay: Nanoseconds) -> LossReason {
-        switch leases[index].phase {
+    private mutating func loseExpired(_ lease: LeaseIndex) {
+        let reason = expiryReason(of: lease)
+        if reason == .expiredLocally { context.marks.hit(.leaseExpiredLocally) }
+        if case .processPaused = reason { context.marks.hit(.pauseDetected) }
+        leases.lose(lease, reason, &context)
+    }
+
+    /// Why a lease has expired. If the client asked for a turn before the expiry, and got it much later, the process was paused.
+    private func expiryReason(of lease: LeaseIndex) -> LossReason {
+        switch leases[lease].phase {
         case .ending(let reason): return reason
         case .transferring(let successor): return .transferred(to: successor)
         case .free, .waiting, .held, .atRisk, .unconfirmed: break
         }
+        let delay: Nanoseconds = deadline == .never ? .zero : context.now - deadline
         // A short delay at the end of an outage is not the cause.
-        if lastFailure != nil, delay < leases[index].details.ttl / 3 { return .expiredLocally }
-        let wasPaused = deadline < leases[index].expiresAt && delay >= ClientTiming.pauseThreshold
+        if lastFailure != nil, delay < leases[lease].ttl / 3 { return .expiredLocally }
+        let wasPaused = deadline < leases[lease].expiresAt && delay >= ClientTiming.pauseThreshold
         return wasPaused ? .processPaused(delay) : .expiredLocally
     }
 }

@@ -14,25 +14,24 @@ package import LeaseholdWire
 /// A claim that expired because it could not be renewed is queued again. When the wait has ended, the acquire is sent
 /// once more without waiting, so that the caller learns who holds the lease.
 extension ClientCore {
-    /// How many grants may be confirmed too late before one is released.
-    private static let maxLateGrants = 3
+    // MARK: Notices
 
     /// Reports a node's notice that a queued claim holds the lease now. Other claims are ignored.
     package mutating func handleGrantNotice(_ notice: GrantNotice, now: MonotonicTime) {
         advance(to: now)
-        if requests.queuedCount > 0 { leases.grantNotices[notice.claim] = notice }
+        if requests.queuedCount > 0 { grantNotices[notice.claim] = notice }
     }
 
     /// Handles the notices of a turn in one pass. A claim that the caller has cancelled or released no longer waits.
     /// - Complexity: O(leases)
     mutating func followGrantNotices(now: MonotonicTime) {
-        guard !leases.grantNotices.isEmpty else { return }
+        guard !grantNotices.isEmpty else { return }
         advance(to: now)
-        for lease in leases.indices where leases[lease].isWaiting {
-            guard let notice = leases.grantNotices[leases[lease].details.claim] else { continue }
-            // Work never starts with a waiting TTL.
-            guard leases[lease].fullTTL == nil, let extendedAt = leases[lease].extendedAt,
-                let claim = provenState(notice, extendedAt: extendedAt, needsRecord: leases[lease].wantsRecord)
+        for lease in leases.indices {
+            guard let waiter = leases[lease].waiter, let notice = grantNotices[leases[lease].claim.id] else { continue }
+            // Work never starts with the shorter TTL of a waiter, so such a claim is renewed first.
+            guard waiter.fullTTL == nil, let extendedAt = waiter.extendedAt,
+                let claim = provenState(notice, extendedAt: extendedAt, needsRecord: waiter.wantsRecord)
             else {
                 context.marks.hit(.grantNoticeFollowed)
                 leases.renewNow(lease, now: context.now)
@@ -46,7 +45,7 @@ extension ClientCore {
             #endif
             handleQueueStatus(claim.status, claim.granted, of: lease, sentAt: extendedAt)
         }
-        leases.grantNotices.removeAll(keepingCapacity: true)
+        grantNotices.removeAll(keepingCapacity: true)
     }
 
     /// What a notice proves about a claim. Nil if less than half of the TTL is left, or if a needed record is missing.
@@ -62,125 +61,133 @@ extension ClientCore {
         return claim
     }
 
+    // MARK: Questions of callers
+
     /// Returns the last known position of an acquire in the queue; 1 is next. Nil if it is not queued.
     package func queuePosition(of request: RequestHandle) -> Int? {
-        guard let index = requests.index(of: request), requests[index].isQueued, !requests[index].isResuming
+        guard let acquire = requests.index(of: request).flatMap({ requests[$0].acquire }), acquire.queuedClaim != nil
         else { return nil }
-        return requests[index].queuePosition
+        return acquire.lastPosition
     }
 
     /// Returns the claim of a queued acquire. The holder can transfer the lease to it.
     package func queuedClaim(of request: RequestHandle) -> ClaimID? {
-        guard let index = requests.index(of: request), requests[index].isQueued, !requests[index].isResuming
-        else { return nil }
-        return requests[index].lease.flatMap(leases.index).map { leases[$0].details.claim }
+        let claim = requests.index(of: request).flatMap { requests[$0].acquire?.queuedClaim }
+        return claim.flatMap(leases.index).map { leases[$0].claim.id }
     }
 
     /// Whether the cluster had queued a managed acquire that has failed in this turn.
     package func wasQueued(_ request: RequestHandle) -> Bool { context.failedWaiters.contains(request) }
 
-    /// Lets an acquire wait for the grant of its queued claim, and returns the slot of that claim.
+    // MARK: Entering the queue
+
+    /// Lets an acquire wait for the grant of its queued claim, and returns that claim.
     @discardableResult mutating func enqueue(
-        _ index: Int, _ claim: ClaimID, _ acquire: Acquire, _ request: RequestID, position: UInt32,
+        _ request: RequestIndex, _ claim: ManagedLease.Claim, _ acquire: Acquire, position: UInt32,
         sentAt: MonotonicTime
-    ) -> Int {
+    ) -> LeaseIndex {
         context.marks.hit(.acquireQueued)
-        requests.beginWait(index, for: acquire.wait, position: position, now: context.now)
-        let details = HeldLease(
-            name: acquire.name, claim: claim, token: FencingToken(0), ttl: acquire.ttlInQueue, heldUntil: .zero,
-            requestID: request, clusterID: cluster.id)
-        let lease = leases.add(details, .waiting, expiresAt: sentAt + details.ttl, sentAt: sentAt, &context)
-        if details.ttl < acquire.ttl { leases[lease].fullTTL = acquire.ttl }
+        requests.recordWaitEnd(of: request, for: acquire.wait, now: context.now)
+        var waiter = ManagedLease.Waiter(request: requests.handle(request))
+        waiter.fullTTL = acquire.ttlInQueue < acquire.ttl ? acquire.ttl : nil
+        waiter.waitEndsAt = requests[request].acquire?.waitEnd?.latest
+        waiter.wantsRecord = acquire.wantsRecord
         // Any attempt may have created the claim, and a repeated one does not extend it.
-        leases[lease].extendedAt = requests[index].firstSentAt
+        waiter.extendedAt = requests[request].attempts.firstSentAt
         #if PLANTED_BUGS
-        if planted(.waiterExtendedByRetry) { leases[lease].extendedAt = sentAt }
+        if planted(.waiterExtendedByRetry) { waiter.extendedAt = sentAt }
         #endif
-        leases[lease].waitEndsAt = requests[index].waitEndsAt
-        leases[lease].wantsRecord = acquire.wantsRecord
-        leases[lease].waitingRequest = requests.handle(index)
-        requests.setQueued(index, claim: leases.handle(lease))
+        let lease = leases.addWaiting(claim, waiter, ttl: acquire.ttlInQueue, sentAt: sentAt, &context.random)
         leases.scheduleQueuedRenewal(lease, sentAt: sentAt, &context)
+        requests.enqueue(request, claim: leases.handle(lease), position: position)
         return lease
     }
 
-    /// Asks for a previous claim before the acquire is sent, by renewing it like a queued one.
-    mutating func resume(_ previous: HeldLease, by index: Int) {
-        requests.awaitRenewal(index, until: requests[index].deadline)
-        var details = previous
-        (details.token, details.heldUntil) = (FencingToken(0), .zero)
-        let now = context.now
-        let lease = leases.add(details, .waiting, expiresAt: now + previous.ttl, sentAt: now, &context)
-        leases[lease].waitingRequest = requests.handle(index)
-        requests.setQueued(index, claim: leases.handle(lease))
-        leases.renewNow(lease, now: now)
+    /// Asks for a previous claim before the acquire is sent, by renewing that claim like a queued one.
+    mutating func resume(_ previous: HeldLease, for request: RequestIndex) {
+        let claim = ManagedLease.Claim(
+            id: previous.claim, name: previous.name, requestID: previous.requestID, clusterID: previous.clusterID)
+        let waiter = ManagedLease.Waiter(request: requests.handle(request))
+        let lease = leases.addWaiting(claim, waiter, ttl: previous.ttl, sentAt: context.now, &context.random)
+        leases.renewNow(lease, now: context.now)
+        requests.resume(request, claim: leases.handle(lease))
+    }
+
+    // MARK: Reports about a queued claim
+
+    /// The acquire that waits for a claim. Nil if the claim does not wait.
+    func waitingAcquire(of lease: LeaseIndex) -> RequestIndex? {
+        leases[lease].waiter.flatMap { requests.index(of: $0.request) }
     }
 
     /// Handles what a renewal or a notice reports about a queued claim.
     mutating func handleQueueStatus(
-        _ status: ClaimStatus, _ granted: GrantedRecord?, of lease: Int, sentAt: MonotonicTime
+        _ status: ClaimStatus, _ granted: GrantedRecord?, of lease: LeaseIndex, sentAt: MonotonicTime
     ) {
-        guard let index = leases[lease].waitingRequest.flatMap(requests.index) else { return }
-        let details = leases[lease].details
+        guard let request = waitingAcquire(of: lease), let acquire = requests[request].acquire else { return }
         switch status {
         case .waiting(let position):
-            requests[index].queuePosition = Int(position)
+            requests[request].acquire?.recordPosition(position)
             leases.recordWaiting(lease, sentAt: sentAt, &context)
-        // The answer had no room for the record.
-        case .holding where granted != nil && granted?.record == nil: leases.renewNow(lease, now: context.now)
+        case .holding where granted != nil && granted?.record == nil:
+            // The answer had no room for the record.
+            leases.renewNow(lease, now: context.now)
         case .holding(let token, _):
-            handleQueuedGrant(of: lease, token, status, granted?.record, to: index, sentAt: sentAt)
-        case .ended(_, .alreadyDone(let completion)): complete(index, refusingRun: .alreadyDone(completion))
-        case .ended(_, .attemptsExhausted(let attempts)): complete(index, refusingRun: .attemptsExhausted(attempts))
-        case .ended(.expired, _), .ended(.restored, _), .unknown: requeue(index)
-        // The wait has ended. Earlier, another client has cancelled the acquire.
-        case .ended(.cancelled, _) where context.now >= requests[index].earliestWaitEnd: requeue(index)
-        case .ended where requests[index].isResuming: requeue(index)
-        case .ended: complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
+            handleQueuedGrant(of: lease, token, status, granted?.record, to: request, sentAt: sentAt)
+        case .ended(_, .alreadyDone(let completion)): complete(request, refusingRun: .alreadyDone(completion))
+        case .ended(_, .attemptsExhausted(let attempts)): complete(request, refusingRun: .attemptsExhausted(attempts))
+        case .ended(.expired, _), .ended(.restored, _), .unknown: requeue(request)
+        case .ended(.cancelled, _) where acquire.mayWaitHaveEnded(now: context.now):
+            // The cluster ends a wait by cancelling the claim. An earlier cancel comes from another client, and is final.
+            requeue(request)
+        case .ended where acquire.isResuming: requeue(request)
+        case .ended: completeWithoutLease(request, lease, status)
         case .ending:
-            // An administrator ended the claim before the caller could use it.
-            complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
-            release(details.claim, of: details.name, ttl: details.ttl)
+            // An administrator has ended the claim before the caller could use it.
+            let claim = leases[lease].claim.reference
+            let ttl = leases[lease].ttl
+            completeWithoutLease(request, lease, status)
+            releaseUnused(claim, ttl: ttl)
         }
-    }
-
-    private func unheldClaim(_ claim: ClaimID, _ status: ClaimStatus) -> AcquiredClaim {
-        AcquiredClaim(claim: claim, status: status, sentAt: context.now, heldUntil: context.now)
     }
 
     private mutating func handleQueuedGrant(
-        of lease: Int, _ token: FencingToken, _ status: ClaimStatus, _ record: StoredRecord?, to index: Int,
-        sentAt: MonotonicTime
+        of lease: LeaseIndex, _ token: FencingToken, _ status: ClaimStatus, _ record: StoredRecord?,
+        to request: RequestIndex, sentAt: MonotonicTime
     ) {
-        if requests[index].isManaged, !acceptGrant(of: leases[lease].details.claim, token, to: index) { return }
+        guard let acquire = requests[request].acquire else { return }
+        if acquire.isManaged, !acceptToken(token, of: leases[lease].claim.reference, grantedTo: request) { return }
         let end = cluster.validityEnd(of: status, sentAt: sentAt, now: context.now)
-        if end <= context.now, leases[lease].lateGrants < Self.maxLateGrants {
-            // The answer arrived too late to prove anything. The claim still holds the lease, and is renewed again.
-            leases[lease].lateGrants += 1
-            return leases.renewNow(lease, now: context.now)
-        }
-        context.marks.hit(requests[index].isResuming ? .claimResumed : .grantConfirmed)
-        var result = AcquiredClaim(
-            claim: leases[lease].details.claim, status: status, sentAt: sentAt, heldUntil: end)
+        let isTooLate = end <= context.now
+        if isTooLate, leases.renewAfterLateGrant(lease, now: context.now) { return }
+        context.marks.hit(acquire.isResuming ? .claimResumed : .grantConfirmed)
+        var result = AcquiredClaim(claim: leases[lease].claim.id, status: status, sentAt: sentAt, heldUntil: end)
         result.record = record
-        requests[index].lease = nil
-        if requests[index].isManaged {
-            // The lease takes over the reservation of the acquire.
-            requests[index].isManaged = false
-            leases.grant(lease, token: token, until: end, sentAt: sentAt, &context)
-            result.lease = leases.handle(lease)
-        } else {
-            leases.remove(lease)
+        guard acquire.isManaged else {
             cluster.recordCallerClaim(until: end)
+            return complete(request, with: .done(.acquired(result)))
         }
-        complete(index, with: .done(.acquired(result)))
-        if let lease = result.lease, end <= context.now { loseUnused(lease) }
+        _ = requests[request].acquire?.leaveQueue()
+        requests[request].acquire?.passReservationToLease()
+        leases.grant(lease, ManagedLease.Grant(token: token, heldUntil: end), sentAt: sentAt, &context)
+        result.lease = leases.handle(lease)
+        complete(request, with: .done(.acquired(result)))
+        if isTooLate { loseAndRelease(lease, .expiredLocally) }
     }
+
+    private mutating func completeWithoutLease(_ request: RequestIndex, _ lease: LeaseIndex, _ status: ClaimStatus) {
+        let result = AcquiredClaim(
+            claim: leases[lease].claim.id, status: status, sentAt: context.now, heldUntil: context.now)
+        complete(request, with: .done(.acquired(result)))
+    }
+
+    // MARK: Leaving the queue
 
     /// Sends a queued acquire again, for the rest of its wait: its claim has expired, or its cluster was replaced, or
     /// the wait has ended. After an outage, clients do so at different times (trap 57).
-    mutating func requeue(_ index: Int) {
-        guard case .acquire(var acquire) = requests[index].command else { return }
+    mutating func requeue(_ request: RequestIndex) {
+        guard case .acquire(var acquire) = requests[request].message.command, let state = requests[request].acquire
+        else { return assertionFailure("only an acquire is queued") }
         #if PLANTED_BUGS
         if planted(.termsForgottenInQueue) {
             acquire = Acquire(
@@ -189,38 +196,33 @@ extension ClientCore {
         }
         #endif
         // The caller of a resumed claim has already waited.
-        var delay: Nanoseconds = .zero
-        if !requests[index].isResuming {
-            delay = context.random.duration(in: .zero...ClientTiming.retryBackoff.longest)
-        }
-        if requests[index].waitEndsAt != .never {
-            let remaining: Nanoseconds = requests[index].waitEndsAt - context.now
-            // The cluster may end a wait a moment earlier than the client.
-            if context.now >= requests[index].earliestWaitEnd || remaining <= delay {
-                (acquire.wait, delay) = (.none, .zero)
+        var delay = state.isResuming ? .zero : context.random.duration(in: .zero...ClientTiming.retryBackoff.longest)
+        if let waitEnd = state.waitEnd {
+            let remaining: Nanoseconds = waitEnd.latest - context.now
+            if state.mayWaitHaveEnded(now: context.now) || remaining <= delay {
+                acquire.wait = .none
+                delay = .zero
             } else {
                 acquire.wait = .upTo(remaining - delay)
             }
         }
         context.marks.hit(.acquireRequeued)
-        leaveQueue(index)
-        requests.releaseNumber(index)
-        requests[index].command = .acquire(acquire)
-        requests[index].forgetAttempts()
-        if delay == .zero { requests.makeReady(index) } else { requests.postpone(index, until: context.now + delay) }
+        leaveQueue(request)
+        requests.requeue(request, as: acquire, after: delay, now: context.now)
     }
 
     /// Stops renewing the claim of an acquire that is no longer queued.
-    mutating func leaveQueue(_ index: Int) {
-        if let lease = requests.clearQueued(index).flatMap(leases.index) { leases.remove(lease) }
+    mutating func leaveQueue(_ request: RequestIndex) {
+        guard let claim = requests[request].acquire?.leaveQueue(), let lease = leases.index(of: claim) else { return }
+        leases.removeWaiting(lease)
     }
 
     /// Ends a claim that the caller has released or cancelled.
-    mutating func endLocally(_ lease: Int, _ reason: EndReason) {
-        guard leases[lease].isWaiting else { return lose(lease, LossReason(reason)) }
-        guard let index = leases[lease].waitingRequest.flatMap(requests.index) else { return }
-        // The caller ended a previous claim, not the acquire that asks for it first.
-        if requests[index].isResuming { return requeue(index) }
-        complete(index, with: .done(.acquired(unheldClaim(leases[lease].details.claim, .ended(reason)))))
+    mutating func endLocally(_ lease: LeaseIndex, _ reason: EndReason) {
+        guard leases[lease].isWaiting else { return leases.lose(lease, LossReason(reason), &context) }
+        guard let request = waitingAcquire(of: lease) else { return }
+        // The caller has ended a previous claim, not the acquire that asks for it first.
+        if requests[request].acquire?.isResuming == true { return requeue(request) }
+        completeWithoutLease(request, lease, .ended(reason))
     }
 }

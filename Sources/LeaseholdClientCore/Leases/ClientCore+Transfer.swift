@@ -11,18 +11,16 @@ extension ClientCore {
         _ lease: LeaseHandle, to successor: ClaimID, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
         advance(to: now)
-        guard let held = leases.index(of: lease), leases[held].isManaged,
-            leases[held].details.heldUntil > context.now
-        else { return nil }
+        guard let held = leases.index(of: lease), let grant = leases[held].grant, grant.heldUntil > context.now else {
+            return nil
+        }
         let remaining: Nanoseconds = leases[held].expiresAt - context.now
         let timeout = Swift.min(timeout ?? configuration.requestTimeout, remaining)
-        let index = try submit(.transferLease, timeout: timeout, now: now)
-        let claim = ClaimReference(id: leases[held].details.claim, name: leases[held].details.name)
-        requests[index].command = .transfer(LeaseTransfer(claim: claim, successor: successor))
-        requests[index].lease = lease
-        leases[held].phase = .transferring(to: successor)
-        leases[held].details.heldUntil = context.now
-        return requests.handle(index)
+        let transfer = LeaseTransfer(claim: leases[held].claim.reference, successor: successor)
+        let request = try submit(.transferLease, .transfer(transfer), timeout: timeout, now: now)
+        requests[request].transferredLease = lease
+        leases.beginTransfer(of: held, to: successor, now: context.now)
+        return requests.handle(request)
     }
 
     /// Transfers a claim that the client does not manage. The caller has stopped its work under the claim before.
@@ -30,31 +28,25 @@ extension ClientCore {
         _ claim: ClaimReference, to successor: ClaimID, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        let index = try submit(.transferLease, timeout: timeout, now: now)
-        requests[index].command = .transfer(LeaseTransfer(claim: claim, successor: successor))
-        return requests.handle(index)
+        let transfer = LeaseTransfer(claim: claim, successor: successor)
+        let request = try submit(.transferLease, .transfer(transfer), timeout: timeout, now: now)
+        return requests.handle(request)
     }
 
-    /// Applies the result of a transfer to its lease.
-    mutating func resolveTransfer(_ index: Int, _ result: RequestResult) {
-        guard let lease = requests[index].lease.flatMap(leases.index),
-            case .transferring(let successor) = leases[lease].phase
+    /// Applies the result of a transfer to its managed lease, if it has one.
+    mutating func resolveTransfer(_ request: RequestIndex, _ result: RequestResult) {
+        guard let lease = requests[request].transferredLease.flatMap(leases.index),
+            let successor = leases[lease].successor
         else { return }
-        requests[index].lease = nil
-        let details = leases[lease].details
         switch result {
-        case .done(.outcome(.transferred)): lose(lease, .transferred(to: successor))
-        case .done(.outcome(.refused(.ended(let reason)))): lose(lease, LossReason(reason))
-        case .done(.outcome(.refused(.claimUnknown))): lose(lease, .claimUnknown)
-        case .unknown:
-            lose(lease, .transferred(to: successor))
-            // If the transfer failed, nobody uses the claim any more.
-            release(details.claim, of: details.name, ttl: details.ttl)
+        case .done(.outcome(.transferred)): leases.lose(lease, .transferred(to: successor), &context)
+        case .done(.outcome(.refused(.ended(let reason)))): leases.lose(lease, LossReason(reason), &context)
+        case .done(.outcome(.refused(.claimUnknown))): leases.lose(lease, .claimUnknown, &context)
+        // The transfer may have failed. Then the claim would hold the lease, and nobody would use it.
+        case .unknown: loseAndRelease(lease, .transferred(to: successor))
         case .done, .notDone:
             context.marks.hit(.transferRefused)
-            leases[lease].phase = .unconfirmed
-            leases[lease].isRenewing = false
-            leases.renewNow(lease, now: context.now)
+            leases.recordFailedTransfer(of: lease, now: context.now)
         }
     }
 }

@@ -2,55 +2,59 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
 
-/// The claims that the client renews, and when: held leases, and acquires in the queue.
+/// The claims that the client renews, and when: held leases, and the claims of acquires in the queue.
+///
+/// Others can read a ``ManagedLease``, but only the transitions in this file change it.
 struct LeaseTable: Sendable {
-    /// Wait timeouts are rounded up to this step, so that one renewal confirms many of them.
+    /// The ends of waits are rounded up to this step, so that one renewal confirms many of them.
     private static let waitStep = Nanoseconds.milliseconds(20)
     /// After a change of the leader, all queued claims are confirmed within this time.
     private static let maxConfirmationSpread = Nanoseconds.seconds(2)
+    /// How many grants of a queued claim may be confirmed too late before the client releases it.
+    private static let maxLateGrants = 3
 
+    /// See ``ClientConfiguration/stopMargin``.
+    private let stopMargin: Nanoseconds
+    /// See ``ClientConfiguration/attemptTimeout``.
+    private let attemptTimeout: Nanoseconds
     private var leases: [ManagedLease] = []
-    private var freeSlots: [UInt32] = []
+    private var freeRows: [LeaseIndex] = []
     /// No lease expires, and no renewal is due, before this.
     private(set) var nextDeadline = MonotonicTime.never
     /// Held leases, and acquires in flight that ask for one.
     private(set) var reservedCount = 0
-    /// The ``ClientTiming/renewalPatience(ttl:)`` of the shortest TTL, when renewals were last started.
-    private(set) var patience = Nanoseconds.zero
-    /// Claims that were reported as granted since the last turn. Never iterated.
-    var grantNotices: [ClaimID: GrantNotice] = [:]
-    /// Reused by each renewal.
-    private var renewalItems: [Renewal] = []
-    /// See ``ClientConfiguration/stopMargin``.
-    private let stopMargin: Nanoseconds
+    /// The ``ClientTiming/renewalAttemptTimeout(ttl:)`` of the shortest TTL, when renewals were last started.
+    private(set) var renewalAttemptTimeout = Nanoseconds.zero
+    /// The items of the renewal that is being sent. Each renewal reuses the memory.
+    private(set) var renewalItems: [Renewal] = []
 
-    init(stopMargin: Nanoseconds = .zero) {
+    init(_ configuration: ClientConfiguration) {
+        attemptTimeout = configuration.attemptTimeout
         #if PLANTED_BUGS
-        let stopMargin = planted(.stopMarginIgnored) ? .zero : stopMargin
+        stopMargin = planted(.stopMarginIgnored) ? .zero : configuration.stopMargin
+        #else
+        stopMargin = configuration.stopMargin
         #endif
-        self.stopMargin = stopMargin
     }
 
-    subscript(index: Int) -> ManagedLease {
-        // Not `_read`: debug builds of Swift 6.3 can copy a field of a large value after they have freed it.
-        get { leases[index] }
-        _modify { yield &leases[index] }
-    }
+    // MARK: Lookup
 
-    /// All slots, free ones included.
-    var indices: Range<Int> { leases.indices }
+    subscript(index: LeaseIndex) -> ManagedLease { leases[index] }
+
+    /// All rows, free ones included.
+    var indices: TableIndices<ManagedLease> { leases.rows }
 
     /// Held leases and queued claims.
-    var count: Int { leases.count - freeSlots.count }
+    var count: Int { leases.count - freeRows.count }
 
-    func handle(_ index: Int) -> LeaseHandle {
-        LeaseHandle(slot: UInt32(index), generation: leases[index].generation)
+    func handle(_ index: LeaseIndex) -> LeaseHandle {
+        LeaseHandle(slot: UInt32(index.rawValue), generation: leases[index].generation)
     }
 
-    /// Returns the slot of a lease that is held, or of a queued claim.
-    func index(of handle: LeaseHandle) -> Int? {
-        let index = Int(handle.slot)
-        guard index < leases.count, leases[index].generation == handle.generation, leases[index].isActive
+    /// Returns a lease or a queued claim, unless it has ended.
+    func index(of handle: LeaseHandle) -> LeaseIndex? {
+        let index = LeaseIndex(Int(handle.slot))
+        guard index.rawValue < leases.count, leases[index].generation == handle.generation, leases[index].isActive
         else { return nil }
         return index
     }
@@ -60,158 +64,191 @@ struct LeaseTable: Sendable {
     var shortestTTL: Nanoseconds? {
         guard count > 0 else { return nil }
         var shortest = Nanoseconds.max
-        for lease in leases where lease.isActive { shortest = Swift.min(shortest, lease.details.ttl) }
+        for index in indices where leases[index].isActive { shortest = Swift.min(shortest, leases[index].ttl) }
         return shortest
     }
 
     /// By when a held lease must be renewed: before its work is stopped, and after that, before it expires.
-    func renewalDeadline(_ index: Int, now: MonotonicTime) -> MonotonicTime {
+    private func renewalDeadline(_ index: LeaseIndex, now: MonotonicTime) -> MonotonicTime {
         let stopAt = leases[index].expiresAt - stopMargin
         return now < stopAt ? stopAt : leases[index].expiresAt
     }
 
     // MARK: Begin and end
 
+    /// Counts an acquire against the limit on leases.
     mutating func reserve() { reservedCount += 1 }
 
     /// Gives up the reservation of an acquire that got no lease.
-    mutating func cancelReservation() { reservedCount -= 1 }
+    mutating func cancelReservation() {
+        assert(reservedCount > 0, "a reservation ends once")
+        reservedCount -= 1
+    }
 
-    /// Adds a claim. For a held lease, the reservation of its acquire becomes its own.
-    /// - Parameter sentAt: When the request was sent that reported the state of the claim.
-    mutating func add(
-        _ details: HeldLease, _ phase: ManagedLease.Phase, expiresAt: MonotonicTime, sentAt: MonotonicTime,
+    /// Adds a lease that was granted at once. The reservation of its acquire becomes its own.
+    /// - Parameter sentAt: When the answered attempt of the acquire was sent.
+    mutating func addHeld(
+        _ claim: ManagedLease.Claim, _ grant: ManagedLease.Grant, ttl: Nanoseconds, sentAt: MonotonicTime,
         _ context: inout ClientContext
-    ) -> Int {
-        let index: Int
-        if let last = freeSlots.popLast() {
-            index = Int(last)
-        } else {
-            index = leases.count
-            leases.append(ManagedLease())
+    ) -> LeaseHandle {
+        let lease = ManagedLease(phase: .held, claim: claim, ttl: ttl, grant: grant, expiresAt: grant.heldUntil)
+        let index = add(lease, sentAt: sentAt, &context.random)
+        updateDeadline(index, now: context.now)
+        return handle(index)
+    }
+
+    /// Adds a claim that waits. The caller then schedules its first renewal.
+    mutating func addWaiting(
+        _ claim: ManagedLease.Claim, _ waiter: ManagedLease.Waiter, ttl: Nanoseconds, sentAt: MonotonicTime,
+        _ random: inout RandomSource
+    ) -> LeaseIndex {
+        let lease = ManagedLease(phase: .waiting, claim: claim, ttl: ttl, waiter: waiter, expiresAt: sentAt + ttl)
+        return add(lease, sentAt: sentAt, &random)
+    }
+
+    private mutating func add(_ lease: consuming ManagedLease, sentAt: MonotonicTime, _ random: inout RandomSource)
+        -> LeaseIndex
+    {
+        lease.nextRenewalAt = sentAt + Self.renewalInterval(ttl: lease.ttl, &random)
+        guard let index = freeRows.popLast() else {
+            lease.generation = 1
+            return leases.appendRow(lease)
         }
-        let generation = leases[index].generation &+ 1
-        leases[index] = ManagedLease()
-        leases[index].generation = generation
-        leases[index].phase = phase
-        leases[index].details = details
-        leases[index].expiresAt = expiresAt
-        leases[index].nextRenewalAt = sentAt + renewalInterval(details.ttl, &context.random)
+        lease.generation = leases[index].generation &+ 1
+        leases[index] = lease
         return index
     }
 
-    /// Frees the slot of a claim.
-    mutating func remove(_ index: Int) {
-        leases[index].phase = .free
-        leases[index].waitingRequest = nil
-        leases[index].details.name = ""
-        freeSlots.append(UInt32(index))
+    /// Stops renewing a claim that no longer waits, and that the client does not manage.
+    mutating func removeWaiting(_ index: LeaseIndex) {
+        assert(leases[index].isWaiting, "the end of a held lease is reported")
+        free(index)
     }
 
-    /// Reports the loss of a lease. Nothing is reported of it afterwards (trap 59), and no renewal includes it (trap
-    /// 65).
-    mutating func lose(_ index: Int, _ reason: LossReason, _ context: inout ClientContext) {
+    /// Reports the loss of a lease. Nothing is reported of it afterwards (trap 59), and no renewal includes it (trap 65).
+    mutating func lose(_ index: LeaseIndex, _ reason: LossReason, _ context: inout ClientContext) {
+        assert(leases[index].isManaged, "only a held lease is lost, and only once")
         context.effects.append(.leaseChanged(handle(index), .lost(reason)))
-        remove(index)
-        reservedCount -= 1
+        free(index)
+        cancelReservation()
+    }
+
+    private mutating func free(_ index: LeaseIndex) {
+        leases[index].phase = .free
+        leases[index].waiter = nil
+        freeRows.append(index)
     }
 
     // MARK: Timers
 
     /// Takes the next event of a claim into account for ``nextDeadline``.
-    mutating func updateDeadline(_ index: Int, now: MonotonicTime) {
+    mutating func updateDeadline(_ index: LeaseIndex, now: MonotonicTime) {
         if leases[index].isManaged { nextDeadline = Swift.min(nextDeadline, leases[index].expiresAt) }
-        if leases[index].isRenewable(now: now), !leases[index].isRenewing {
-            nextDeadline = Swift.min(nextDeadline, leases[index].nextRenewalAt)
-        }
+        if leases[index].awaitsRenewal(now: now) { nextDeadline = Swift.min(nextDeadline, leases[index].nextRenewalAt) }
     }
 
-    /// Starts a pass over all leases, which calls ``updateDeadline(_:now:)`` for each.
-    mutating func beginTimerPass() { nextDeadline = .never }
+    /// Forgets the ``nextDeadline``: before a pass that calls ``updateDeadline(_:now:)`` for each claim, and at the end.
+    mutating func clearDeadline() { nextDeadline = .never }
 
-    mutating func stopTimers() { nextDeadline = .never }
-
-    /// Whether the lease could be renewed, and no renewal is in flight.
-    func awaitsRenewal(_ index: Int, now: MonotonicTime) -> Bool {
-        leases[index].isRenewable(now: now) && !leases[index].isRenewing
-    }
-
-    // MARK: Renewals
+    // MARK: Planning renewals
 
     /// A third of the TTL ± 10 %.
-    private func renewalInterval(_ ttl: Nanoseconds, _ random: inout RandomSource) -> Nanoseconds {
+    private static func renewalInterval(ttl: Nanoseconds, _ random: inout RandomSource) -> Nanoseconds {
         let third = ttl / 3
         return random.duration(in: (third - third / 10)...(third + third / 10))
     }
 
-    /// - Complexity: O(leases)
-    mutating func updatePatience() { patience = ClientTiming.renewalPatience(ttl: shortestTTL ?? .zero) }
-
-    mutating func beginRenewal(_ index: Int) { (leases[index].isRenewing, leases[index].isUrgent) = (true, false) }
-
     /// Renews a claim in this turn, without waiting for others.
-    mutating func renewNow(_ index: Int, now: MonotonicTime) {
-        (leases[index].nextRenewalAt, leases[index].isUrgent) = (now, true)
+    mutating func renewNow(_ index: LeaseIndex, now: MonotonicTime) {
+        leases[index].nextRenewalAt = now
+        leases[index].isUrgent = true
         updateDeadline(index, now: now)
     }
 
-    /// Encodes a renewal. Leases that were lost (trap 65), or that may no longer be renewed (trap 52), are removed from
-    /// it.
-    /// - Returns: False if no lease is left.
-    mutating func encodeRenewal(_ request: inout PendingRequest, identity: String, now: MonotonicTime) -> Bool {
+    /// Lets a lease be renewed only until a time.
+    mutating func limitRenewal(of index: LeaseIndex, until end: MonotonicTime, now: MonotonicTime) {
+        leases[index].renewalLimit = end
+        updateDeadline(index, now: now)
+    }
+
+    /// Plans the next renewal after a confirmed one, unless another renewal is under way or urgent.
+    private mutating func scheduleRenewal(_ index: LeaseIndex, sentAt: MonotonicTime, _ random: inout RandomSource) {
+        guard !leases[index].isRenewing else { return }
+        let interval = Self.renewalInterval(ttl: leases[index].ttl, &random)
+        if !leases[index].isUrgent { leases[index].nextRenewalAt = sentAt + interval }
+    }
+
+    // MARK: Renewals
+
+    /// Records that a new renewal includes a claim, and returns what that renewal must achieve for it.
+    mutating func beginRenewal(_ index: LeaseIndex, now: MonotonicTime) -> DueRenewal {
+        assert(leases[index].awaitsRenewal(now: now), "a claim is part of one renewal at a time")
+        let ttl = leases[index].ttl
+        let isWaiting = leases[index].isWaiting
+        // The expiry of a queued claim is an estimate. Only the cluster's answer confirms it (trap 61).
+        let expiresAt = isWaiting ? now + ttl : leases[index].expiresAt
+        let neededBy = isWaiting ? expiresAt : renewalDeadline(index, now: now)
+        let usualTimeout = ClientTiming.renewalAttemptTimeout(ttl: ttl)
+        // With half of the remaining time, even a renewal that begins late gets a second attempt.
+        let affordableSilence = Swift.max((neededBy - now) / 2, usualTimeout / 4)
+        // One silent node must not delay a caller that waits, for example for a handover.
+        let isInHurry = (leases[index].isUrgent || isWaiting) && leases[index].failures == 0
+        leases[index].isRenewing = true
+        leases[index].isUrgent = false
+        return DueRenewal(
+            lease: handle(index), ttl: ttl, neededBy: neededBy, expiresAt: expiresAt,
+            attemptTimeout: Swift.min(usualTimeout, isInHurry ? attemptTimeout : affordableSilence),
+            affordableSilence: affordableSilence, followsFailure: leases[index].failures > 0)
+    }
+
+    /// - Complexity: O(leases)
+    mutating func updateRenewalAttemptTimeout() {
+        renewalAttemptTimeout = ClientTiming.renewalAttemptTimeout(ttl: shortestTTL ?? .zero)
+    }
+
+    /// Fills ``renewalItems`` for a renewal that is being sent, and brings its handles into the same order. Leaves out the
+    /// leases that were lost (trap 65), or that may no longer be renewed (trap 52).
+    mutating func selectRenewalItems(from handles: inout [LeaseHandle], identity: String, now: MonotonicTime) {
         renewalItems.removeAll(keepingCapacity: true)
         // A node sends records for the first claims of a renewal.
-        func wantsRecord(_ handle: LeaseHandle) -> Bool {
-            index(of: handle).map { leases[$0].wantsRecord && leases[$0].isWaiting } ?? false
+        if handles.contains(where: wantsRecord) {
+            handles = handles.filter(wantsRecord) + handles.filter { !wantsRecord($0) }
         }
-        if request.renewedLeases.contains(where: wantsRecord) {
-            request.renewedLeases =
-                request.renewedLeases.filter(wantsRecord) + request.renewedLeases.filter { !wantsRecord($0) }
-        }
-        request.renewedLeases.removeAll { handle in
+        handles.removeAll { handle in
             guard let index = index(of: handle) else { return true }
             guard leases[index].isRenewable(now: now) else {
                 leases[index].isRenewing = false
                 return true
             }
-            let details = leases[index].details
-            renewalItems.append(Renewal(claimID: details.claim, name: details.name, identity: identity))
-            if leases[index].wantsRecord, leases[index].isWaiting {
-                renewalItems[renewalItems.count - 1].wantsRecord = true
-            }
+            var item = Renewal(claimID: leases[index].claim.id, name: leases[index].claim.name, identity: identity)
+            item.wantsRecord = leases[index].waiter?.wantsRecord == true
+            renewalItems.append(item)
             return false
         }
-        guard !renewalItems.isEmpty else { return false }
-        request.body.removeAll(keepingCapacity: true)
-        Command.renew(renewalItems).encode(into: &request.body)
-        return true
     }
 
-    /// Schedules the next renewal after a failed one. A single failure loses no lease (trap 62).
+    private func wantsRecord(_ handle: LeaseHandle) -> Bool {
+        index(of: handle).map { leases[$0].waiter?.wantsRecord == true } ?? false
+    }
+
+    /// Records that the current renewal of a claim was answered.
+    mutating func endRenewal(_ index: LeaseIndex) { leases[index].isRenewing = false }
+
+    /// Plans another renewal after a failed one. A single failure loses no lease (trap 62).
     /// - Parameters:
-    ///   - delay: The shortest delay, as the node has asked for.
-    ///   - isRisk: The node did not answer, so that the lease may be lost. Otherwise only the leader has changed.
-    ///   - isImmediate: The first retry needs no delay.
-    ///   - time: When the renewal failed.
+    ///   - isImmediate: Whether the first retry needs no pause.
+    ///   - time: When the renewal has failed.
     mutating func recordRenewalFailure(
-        _ index: Int, after delay: Nanoseconds, isRisk: Bool, isImmediate: Bool, at time: MonotonicTime,
+        _ index: LeaseIndex, because cause: RetryCause, isImmediate: Bool, at time: MonotonicTime,
         _ context: inout ClientContext
     ) {
+        assert(leases[index].isRenewing, "a renewal fails once")
         leases[index].isRenewing = false
         leases[index].failures += 1
-        let backoff = Backoff.renewal(ttl: leases[index].details.ttl)
-        var pause = delay + backoff.delay(afterFailures: leases[index].failures, &context.random)
-        // The quick retries of a whole fleet would take the time that the nodes need for an election.
-        if !isRisk, leases[index].waitingRequest == nil {
-            pause = Swift.max(pause, context.random.duration(in: (patience / 8)...(patience / 4)))
-        }
-        let remaining: Nanoseconds = renewalDeadline(index, now: time) - time
-        // A held lease is renewed again in any case while there is time. A queued claim may wait beyond its estimated
-        // end.
-        let limit = leases[index].isWaiting ? pause : Swift.max(remaining / 2, .milliseconds(1))
-        leases[index].nextRenewalAt = time + Swift.min(pause, limit)
-        if isImmediate, leases[index].failures == 1 { leases[index].nextRenewalAt = time }
-        if isRisk, case .held = leases[index].phase {
+        let pause = pauseAfterFailure(of: index, because: cause, at: time, &context.random)
+        let skipsPause = isImmediate && leases[index].failures == 1
+        leases[index].nextRenewalAt = skipsPause ? time : time + pause
+        if cause.putsLeasesAtRisk, case .held = leases[index].phase {
             context.marks.hit(.renewalMissed)
             leases[index].phase = .atRisk
             context.effects.append(.leaseChanged(handle(index), .atRisk(until: leases[index].expiresAt)))
@@ -219,103 +256,139 @@ struct LeaseTable: Sendable {
         updateDeadline(index, now: context.now)
     }
 
-    /// Applies the status of a held lease.
+    private func pauseAfterFailure(
+        of index: LeaseIndex, because cause: RetryCause, at time: MonotonicTime, _ random: inout RandomSource
+    ) -> Nanoseconds {
+        let backoff = Backoff.renewal(ttl: leases[index].ttl)
+        var pause = cause.requestedDelay + backoff.delay(afterFailures: leases[index].failures, &random)
+        // A queued claim may pause beyond its estimated expiry.
+        if leases[index].isWaiting { return pause }
+        // During an election, the quick retries of a whole fleet would take the time that the nodes need for it.
+        if !cause.putsLeasesAtRisk {
+            pause = Swift.max(pause, random.duration(in: (renewalAttemptTimeout / 8)...(renewalAttemptTimeout / 4)))
+        }
+        let remaining: Nanoseconds = renewalDeadline(index, now: time) - time
+        return Swift.min(pause, Swift.max(remaining / 2, .milliseconds(1)))
+    }
+
+    /// Applies what a renewal reports about a held lease: extends the lease, or loses it.
     /// - Parameter validUntil: Until when the status proves that the lease is held.
-    /// - Returns: Why the lease is lost, if it is.
     mutating func apply(
-        _ status: ClaimStatus, to index: Int, validUntil: MonotonicTime, sentAt: MonotonicTime,
+        _ status: ClaimStatus, to index: LeaseIndex, validUntil: MonotonicTime, sentAt: MonotonicTime,
         _ context: inout ClientContext
-    ) -> LossReason? {
+    ) {
+        assert(leases[index].isManaged, "the core handles the status of a waiting claim")
+        let isTransferring = leases[index].successor != nil
         switch status {
         case .holding(let token, _):
-            guard token == leases[index].details.token else { return .claimUnknown }
-            switch leases[index].phase {
-            // The status is older than the change.
-            case .ending, .transferring: return nil
-            case .free, .waiting, .held, .atRisk, .unconfirmed: break
-            }
+            guard token == leases[index].grant?.token else { return lose(index, .claimUnknown, &context) }
+            // After a transfer or an end has begun, such a status is out of date.
+            if isTransferring { return }
+            if case .ending = leases[index].phase { return }
             extend(index, until: validUntil)
             leases[index].phase = .held
             leases[index].failures = 0
             scheduleRenewal(index, sentAt: sentAt, &context.random)
             context.effects.append(.leaseChanged(handle(index), .held(until: leases[index].expiresAt)))
         case .ending(let end, _, let note):
-            if case .transferring = leases[index].phase { return nil }
+            if isTransferring { return }
             extend(index, until: validUntil)
             let reason = LossReason(end, note)
             leases[index].phase = .ending(reason)
             context.effects.append(.leaseChanged(handle(index), .ending(reason, until: leases[index].expiresAt)))
-        case .ended(let reason, let note):
-            context.marks.hit(.endedByCluster)
-            return LossReason(reason, note)
         case .waiting:
-            // A late answer from before the grant. A held lease never returns to the queue.
+            // This is a late answer from before the grant. A held lease never returns to the queue.
             context.marks.hit(.staleQueuePositionIgnored)
             if !leases[index].isRenewing { leases[index].nextRenewalAt = context.now }
-            updateDeadline(index, now: context.now)
-            return nil
-        case .unknown: return .claimUnknown
+        case .ended(let reason, let note):
+            context.marks.hit(.endedByCluster)
+            return lose(index, LossReason(reason, note), &context)
+        case .unknown: return lose(index, .claimUnknown, &context)
         }
         updateDeadline(index, now: context.now)
-        return nil
     }
 
-    /// An older status never shortens the validity.
-    private mutating func extend(_ index: Int, until time: MonotonicTime) {
+    /// Extends the validity of a lease. An older status never shortens it.
+    private mutating func extend(_ index: LeaseIndex, until time: MonotonicTime) {
         let end = Swift.max(leases[index].expiresAt, time)
-        (leases[index].expiresAt, leases[index].details.heldUntil) = (end, end)
+        leases[index].expiresAt = end
+        leases[index].grant?.heldUntil = end
     }
 
-    private mutating func scheduleRenewal(_ index: Int, sentAt: MonotonicTime, _ random: inout RandomSource) {
-        guard !leases[index].isRenewing else { return }
-        let interval = renewalInterval(leases[index].details.ttl, &random)
-        if !leases[index].isUrgent { leases[index].nextRenewalAt = sentAt + interval }
+    // MARK: Transfers
+
+    /// Stops considering a lease as held, because its transfer may take effect at any moment (trap 60).
+    mutating func beginTransfer(of index: LeaseIndex, to successor: ClaimID, now: MonotonicTime) {
+        assert(leases[index].isManaged && leases[index].successor == nil, "only a held lease is transferred")
+        leases[index].phase = .transferring(to: successor)
+        leases[index].grant?.heldUntil = now
+    }
+
+    /// Renews a lease whose transfer has failed. It is held again when that renewal is confirmed.
+    mutating func recordFailedTransfer(of index: LeaseIndex, now: MonotonicTime) {
+        assert(leases[index].successor != nil, "the lease was being transferred")
+        leases[index].phase = .unconfirmed
+        leases[index].isRenewing = false
+        renewNow(index, now: now)
     }
 
     // MARK: Queued claims
 
-    /// Records that a claim in the queue holds the lease now.
+    /// Records that a claim in the queue holds the lease now. The reservation of its acquire becomes its own.
     mutating func grant(
-        _ index: Int, token: FencingToken, until end: MonotonicTime, sentAt: MonotonicTime,
-        _ context: inout ClientContext
+        _ index: LeaseIndex, _ grant: ManagedLease.Grant, sentAt: MonotonicTime, _ context: inout ClientContext
     ) {
+        assert(leases[index].isWaiting, "a claim is granted once")
+        if let fullTTL = leases[index].waiter?.fullTTL { leases[index].ttl = fullTTL }
         leases[index].phase = .held
-        leases[index].waitingRequest = nil
-        if let ttl = leases[index].fullTTL.take() { leases[index].details.ttl = ttl }
-        (leases[index].details.token, leases[index].details.heldUntil) = (token, end)
-        (leases[index].expiresAt, leases[index].waitEndsAt) = (end, .never)
-        (leases[index].failures, leases[index].isUrgent) = (0, false)
+        leases[index].waiter = nil
+        leases[index].grant = grant
+        leases[index].expiresAt = grant.heldUntil
+        leases[index].failures = 0
+        leases[index].isUrgent = false
         scheduleRenewal(index, sentAt: sentAt, &context.random)
         updateDeadline(index, now: context.now)
     }
 
-    /// Records that a claim is still in the queue, and schedules its next renewal.
-    mutating func recordWaiting(_ index: Int, sentAt: MonotonicTime, _ context: inout ClientContext) {
-        leases[index].expiresAt = Swift.max(leases[index].expiresAt, sentAt + leases[index].details.ttl)
-        leases[index].extendedAt = Swift.max(leases[index].extendedAt ?? sentAt, sentAt)
-        if context.now < leases[index].waitEndsAt { leases[index].failures = 0 }
+    /// Renews a queued claim again, because the confirmation of its grant has arrived too late to prove anything.
+    /// - Returns: False if that has happened too often.
+    mutating func renewAfterLateGrant(_ index: LeaseIndex, now: MonotonicTime) -> Bool {
+        guard let lateGrants = leases[index].waiter?.lateGrants, lateGrants < Self.maxLateGrants else { return false }
+        leases[index].waiter?.lateGrants += 1
+        renewNow(index, now: now)
+        return true
+    }
+
+    /// Records that a renewal has found a claim still in the queue, and plans the next one.
+    mutating func recordWaiting(_ index: LeaseIndex, sentAt: MonotonicTime, _ context: inout ClientContext) {
+        guard let waiter = leases[index].waiter else {
+            return assertionFailure("a held lease never returns to the queue")
+        }
+        leases[index].expiresAt = Swift.max(leases[index].expiresAt, sentAt + leases[index].ttl)
+        leases[index].waiter?.extendedAt = Swift.max(waiter.extendedAt ?? sentAt, sentAt)
+        // After the end of the wait, each such answer counts as a failure, so that the pauses grow.
+        let isWaitOver = waiter.waitEndsAt.map { context.now >= $0 } ?? false
+        if !isWaitOver { leases[index].failures = 0 }
         guard !leases[index].isRenewing else { return }
         if leases[index].isUrgent {
-            leases[index].nextRenewalAt = context.now
-            updateDeadline(index, now: context.now)
+            renewNow(index, now: context.now)
         } else {
             scheduleQueuedRenewal(index, sentAt: sentAt, &context)
         }
     }
 
-    /// Schedules the renewal of a queued claim: like that of a lease, and at the end of its wait. Only the cluster ends
-    /// a wait.
-    mutating func scheduleQueuedRenewal(_ index: Int, sentAt: MonotonicTime, _ context: inout ClientContext) {
-        let ttl = leases[index].details.ttl
-        leases[index].nextRenewalAt = sentAt + renewalInterval(ttl, &context.random)
-        let end = leases[index].waitEndsAt
-        if end < leases[index].nextRenewalAt {
+    /// Plans the renewal of a queued claim: at the usual interval, or at the end of its wait. Only the cluster ends a wait, so
+    /// the client must ask then.
+    mutating func scheduleQueuedRenewal(_ index: LeaseIndex, sentAt: MonotonicTime, _ context: inout ClientContext) {
+        let ttl = leases[index].ttl
+        leases[index].nextRenewalAt = sentAt + Self.renewalInterval(ttl: ttl, &context.random)
+        if let end = leases[index].waiter?.waitEndsAt, end < leases[index].nextRenewalAt {
             leases[index].isUrgent = true
             if end > context.now {
                 let steps = end.rawValue / UInt64(Self.waitStep.rawValue) + 1
                 leases[index].nextRenewalAt = MonotonicTime(steps * UInt64(Self.waitStep.rawValue))
             } else {
-                // The log time is behind, because it stands still without a leader.
+                // The cluster has not ended the wait yet. Its log time is behind, because that stands still without a leader.
                 leases[index].failures += 1
                 let delay = Backoff.renewal(ttl: ttl).delay(afterFailures: leases[index].failures, &context.random)
                 leases[index].nextRenewalAt = context.now + delay
@@ -328,8 +401,8 @@ struct LeaseTable: Sendable {
     /// so at another time (trap 57).
     mutating func confirmQueuedClaims(_ context: inout ClientContext) {
         let share = Int64(context.random.integer(in: 0...1_000))
-        for index in leases.indices where leases[index].isWaiting && !leases[index].isRenewing {
-            let spread = Swift.min(leases[index].details.ttl / 6, Self.maxConfirmationSpread)
+        for index in indices where leases[index].isWaiting && !leases[index].isRenewing {
+            let spread = Swift.min(leases[index].ttl / 6, Self.maxConfirmationSpread)
             let time = context.now + spread / 1_000 * share
             leases[index].nextRenewalAt = Swift.min(leases[index].nextRenewalAt, time)
             updateDeadline(index, now: context.now)
@@ -339,12 +412,16 @@ struct LeaseTable: Sendable {
     // MARK: Invariants
 
     /// Describes an invariant that does not hold, if there is one.
+    /// - Complexity: O(leases)
     var brokenInvariant: String? {
-        if leases.count(where: \.isActive) != count { return "a slot is neither used nor free" }
+        if leases.count(where: \.isActive) != count { return "a row is neither used nor free" }
         if leases.count(where: \.isManaged) > reservedCount { return "more leases than reservations" }
-        for lease in leases where lease.isManaged {
-            if lease.expiresAt < nextDeadline { return "\(lease.details.name) expires before \(nextDeadline)" }
-            if lease.details.heldUntil > lease.expiresAt { return "\(lease.details.name) is held beyond its expiry" }
+        for lease in leases where lease.isActive {
+            let hasRightParts = lease.isWaiting == (lease.waiter != nil) && lease.isWaiting == (lease.grant == nil)
+            if !hasRightParts { return "\(lease.claim.name) has the wrong parts for its phase" }
+            guard let grant = lease.grant else { continue }
+            if lease.expiresAt < nextDeadline { return "\(lease.claim.name) expires before \(nextDeadline)" }
+            if grant.heldUntil > lease.expiresAt { return "\(lease.claim.name) is held beyond its expiry" }
         }
         return nil
     }

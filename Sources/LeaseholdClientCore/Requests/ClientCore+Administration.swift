@@ -7,40 +7,32 @@ extension ClientCore {
     package mutating func getRights(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.rights, .rights, timeout: timeout, now: now)
-        return requests.handle(index)
+        try read(.rights, timeout: timeout, now: now)
     }
 
     /// Reads the credentials after an ID, without their secrets.
     package mutating func getCredentials(
         after id: CredentialID = CredentialID(0), timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.credentials, .credentials, timeout: timeout, now: now)
-        CredentialsRequest.encode(after: id, into: &requests[index].body)
-        return requests.handle(index)
+        try read(.credentials, timeout: timeout, now: now) { CredentialsRequest.encode(after: id, into: &$0) }
     }
 
     /// Asks the leader for its last applied entry. That needs no right.
     mutating func getReadIndex(timeout: Nanoseconds, now: MonotonicTime) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.readIndex, .readIndex, timeout: timeout, now: now)
-        return requests.handle(index)
+        try read(.readIndex, timeout: timeout, now: now)
     }
 
     /// Asks whether the caller of a gateway may use the cluster. Only a refusal needs a leader.
     package mutating func checkIdentity(
         _ request: IdentityCheckRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.checkIdentity, .checkIdentity, timeout: timeout, now: now)
-        requests[index].allowsStale = true
-        request.encode(into: &requests[index].body)
-        return requests.handle(index)
+        try read(.checkIdentity, isStale: true, timeout: timeout, now: now) { request.encode(into: &$0) }
     }
 
     package mutating func getSettings(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.settings, .settings, timeout: timeout, now: now)
-        return requests.handle(index)
+        try read(.settings, timeout: timeout, now: now)
     }
 
     /// Reads the status of the node at an address, or of any node. If the node cannot be reached, the request completes
@@ -48,18 +40,18 @@ extension ClientCore {
     package mutating func getStatus(
         of address: String? = nil, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let endpoint = try address.map { address throws(SubmissionError) in try pinnedEndpoint(at: address) }
-        let index = try submit(.status, .status, timeout: timeout, now: now)
-        requests[index].allowsStale = true
-        requests[index].pinnedEndpoint = endpoint ?? -1
+        guard let address else { return try read(.status, isStale: true, timeout: timeout, now: now) }
+        let target = try pinnedTarget(at: address)
+        let index = try submit(.read, asking: .status, of: target, timeout: timeout, now: now)
         return requests.handle(index)
     }
 
-    private mutating func pinnedEndpoint(at address: String) throws(SubmissionError) -> Int {
-        guard let endpoint = connections.endpoint(at: address, isPinned: { requests.isPinned($0) }) else {
+    private mutating func pinnedTarget(at address: String) throws(SubmissionError) -> RequestTarget {
+        guard let endpoint = connections.findOrAddEndpoint(at: address, isPinned: { requests.hasRequest(pinnedTo: $0) })
+        else {
             throw .tooManyRequests
         }
-        return endpoint
+        return .only(endpoint)
     }
 
     /// Transfers the leadership to a voter, or to the one with the newest log.
@@ -68,9 +60,10 @@ extension ClientCore {
     package mutating func transferLeadership(
         to target: NodeID?, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.transferLeadership, .transfer, timeout: timeout, now: now)
-        TransferRequest(target: target).encode(into: &requests[index].body)
-        allowForVoterCheck(index, now: now)
+        let index = try submit(.transferLeadership, asking: .transfer, timeout: timeout, now: now) {
+            TransferRequest(target: target).encode(into: &$0)
+        }
+        lengthenAttempts(of: index, toAllow: Self.attemptsWithVoterCheck)
         return requests.handle(index)
     }
 
@@ -81,22 +74,27 @@ extension ClientCore {
     package mutating func changeMembers(
         _ request: MembershipChangeRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.changeMembers, .changeMembers, timeout: timeout, now: now)
-        allowForVoterCheck(index, now: now)
-        request.encode(into: &requests[index].body)
+        let index = try submit(.changeMembers, asking: .changeMembers, timeout: timeout, now: now) {
+            request.encode(into: &$0)
+        }
+        lengthenAttempts(of: index, toAllow: Self.attemptsWithVoterCheck)
         return requests.handle(index)
     }
 
-    /// The leader waits some seconds for the nodes before it refuses. A second attempt would make the outcome unknown.
-    private mutating func allowForVoterCheck(_ index: Int, now: MonotonicTime) {
-        requests[index].attemptTimeout = Swift.max(configuration.attemptTimeout, (requests[index].deadline - now) / 2)
+    /// The attempts of a request for which the leader checks the voters. The leader waits some seconds for them before it
+    /// refuses, and an early second attempt would make the outcome unknown.
+    private static let attemptsWithVoterCheck: Int64 = 2
+
+    /// Divides the timeout of a slow request among a few attempts.
+    private mutating func lengthenAttempts(of request: RequestIndex, toAllow count: Int64) {
+        let attemptTimeout = Swift.max(configuration.attemptTimeout, requests[request].lifecycle.timeout / count)
+        requests[request].attempts.setTimeout(attemptTimeout)
     }
 
     package mutating func getMembers(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.members, .members, timeout: timeout, now: now)
-        return requests.handle(index)
+        try read(.members, timeout: timeout, now: now)
     }
 
     /// Asks the node at an address for its snapshot, or for a chunk of it (``SnapshotDownload``). If the node cannot be
@@ -104,13 +102,12 @@ extension ClientCore {
     package mutating func getSnapshot(
         _ request: SnapshotRequest, at address: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let endpoint = try pinnedEndpoint(at: address)
-        let index = try submit(.snapshot, .snapshot, timeout: timeout, now: now)
-        requests[index].pinnedEndpoint = endpoint
+        let target = try pinnedTarget(at: address)
+        let index = try submit(.snapshot, asking: .snapshot, of: target, timeout: timeout, now: now) {
+            request.encode(into: &$0)
+        }
         // A chunk takes its time on a slow connection, and a second request would only delay it.
-        let timeout = (requests[index].deadline - now) / 3
-        requests[index].attemptTimeout = Swift.max(configuration.attemptTimeout, timeout)
-        request.encode(into: &requests[index].body)
+        lengthenAttempts(of: index, toAllow: 3)
         return requests.handle(index)
     }
 }

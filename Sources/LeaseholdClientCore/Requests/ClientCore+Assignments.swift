@@ -15,25 +15,25 @@ extension ClientCore {
         guard (1...GroupLeaseName.maxGroupBytes).contains(request.group.utf8.count) else {
             throw .invalid(.nameInvalid)
         }
-        let index = try submit(.assignment, .assignment, timeout: timeout, now: now)
-        requests[index].allowsStale = true
-        (requests[index].responseTimeout, requests[index].waitEndsAt) = (requests[index].deadline - now, now + wait)
-        request.encode(into: &requests[index].body)
+        let index = try submit(.assignment, asking: .assignment, of: .anyNode, timeout: timeout, now: now) {
+            request.encode(into: &$0)
+        }
+        requests[index].longPoll = LongPoll(beganAt: now, endsAt: now + wait)
         return requests.handle(index)
     }
 
     /// Handles a node's answer. While the read waits, its attempt stays unresolved, because a notice may follow.
-    mutating func handleAssignment(_ response: AssignmentResponse, of index: Int, isNewest: Bool) {
+    mutating func handleAssignment(_ response: AssignmentResponse, of request: RequestIndex, isNewest: Bool) {
+        guard let poll = requests[request].longPoll else { return assertionFailure("an assignment is a long poll") }
         switch response.content {
-        case .notice: if requests[index].phase == .awaitingNotice { requests.makeReady(index) }
-        case .unchanged where context.now < requests[index].waitEndsAt:
+        case .notice: if requests[request].phase == .awaitingNotice { requests.makeReady(request) }
+        case .unchanged where context.now < poll.endsAt:
             guard isNewest else { return }
-            let askAgainAt = Swift.min(requests[index].waitEndsAt, nextFollowTime)
-            (requests[index].deadline, requests[index].failures) = (askAgainAt + requests[index].responseTimeout, 0)
-            // A node that has redirected the read may have caught up by then, and a forwarded read gets no notice.
-            (requests[index].allowsStale, requests[index].redirects) = (true, 0)
-            requests.awaitNotice(index, until: askAgainAt)
-        case .unchanged, .worker, .group: complete(index, with: .done(.assignment(response)))
+            // A node that has redirected the read may have caught up by the next attempt, and a forwarded read gets no notice.
+            requests[request].forgetRedirects()
+            let askAgainAt = Swift.min(poll.endsAt, nextFollowTime)
+            requests.awaitNotice(request, until: askAgainAt, deadline: askAgainAt + requests[request].lifecycle.timeout)
+        case .unchanged, .worker, .group: complete(request, with: .done(.assignment(response)))
         }
     }
 }

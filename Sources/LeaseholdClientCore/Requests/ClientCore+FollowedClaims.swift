@@ -6,7 +6,7 @@ package import LeaseholdWire
 extension ClientCore {
     /// How often the node is asked again. A node that has fallen silent sends no notice, and only a request shows that.
     private static let followInterval = Nanoseconds.seconds(2)
-    /// Such timers end at multiples of this, so that thousands of them cause few passes over the requests.
+    /// The timers of long polls end at multiples of this many nanoseconds, so that thousands of them share a turn.
     private static let followResolution: UInt64 = 50_000_000
 
     /// Waits until one of some waiting claims holds its lease or has ended. Nothing is renewed.
@@ -22,11 +22,12 @@ extension ClientCore {
     ) throws(SubmissionError) -> RequestHandle {
         guard (1...ClientLimits.claimsPerRenewal).contains(claims.count) else { throw .invalid(.malformed) }
         let endsAt = renewedAt + timeout
-        let index = try submit(.followClaims, timeout: Swift.min(endsAt - now, configuration.attemptTimeout), now: now)
-        (requests[index].operation, requests[index].allowsStale) = (.followClaims, true)
-        (requests[index].followedSince, requests[index].waitEndsAt) = (renewedAt, endsAt)
-        FollowClaimsRequest(claims: claims).encode(into: &requests[index].body)
-        return requests.handle(index)
+        let firstTimeout = Swift.min(endsAt - now, configuration.attemptTimeout)
+        let request = try submit(.followClaims, asking: .followClaims, of: .anyNode, timeout: firstTimeout, now: now) {
+            FollowClaimsRequest(claims: claims).encode(into: &$0)
+        }
+        requests[request].longPoll = LongPoll(beganAt: renewedAt, endsAt: endsAt)
+        return requests.handle(request)
     }
 
     /// Returns the state of a followed claim after its grant, with the record. Nil if a renewal must confirm it first.
@@ -41,12 +42,11 @@ extension ClientCore {
     }
 
     /// Handles a node's answer about followed claims. The attempt stays unresolved, because a notice may follow.
-    mutating func handleFollowedClaims(_ claims: FollowedClaims, of index: Int, isNewest: Bool) {
-        if case .changed(let notice) = claims { return complete(index, with: .done(.claimChanged(notice))) }
-        guard isNewest, case .waiting(let ttl) = claims else { return }
-        let deadline = Self.rounded(Swift.min(requests[index].waitEndsAt, requests[index].followedSince + ttl / 3))
-        (requests[index].deadline, requests[index].failures) = (deadline, 0)
-        requests.awaitNotice(index, until: Swift.min(deadline, nextFollowTime))
+    mutating func handleFollowedClaims(_ claims: FollowedClaims, of request: RequestIndex, isNewest: Bool) {
+        if case .changed(let notice) = claims { return complete(request, with: .done(.claimChanged(notice))) }
+        guard isNewest, case .waiting(let ttl) = claims, let poll = requests[request].longPoll else { return }
+        let deadline = Self.rounded(Swift.min(poll.endsAt, poll.beganAt + ttl / 3))
+        requests.awaitNotice(request, until: Swift.min(deadline, nextFollowTime), deadline: deadline)
     }
 
     /// When a request that begins to wait for a notice asks again.

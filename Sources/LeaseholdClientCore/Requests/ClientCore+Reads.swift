@@ -10,11 +10,10 @@ extension ClientCore {
         name: String, stale: Bool = false, after claim: ClaimID = ClaimID(0), timeout: Nanoseconds? = nil,
         now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submitRead(.get, .get, of: name, timeout: timeout, now: now)
-        requests[index].allowsStale = stale
-        GetRequest.encode(
-            name: name, stale: stale, after: claim, into: &requests[index].body)
-        return requests.handle(index)
+        try Self.validate(name)
+        return try read(.get, isStale: stale, timeout: timeout, now: now) {
+            GetRequest.encode(name: name, stale: stale, after: claim, into: &$0)
+        }
     }
 
     /// Reads a page of leases whose names begin with a prefix, in byte order, after a name.
@@ -27,21 +26,18 @@ extension ClientCore {
         guard prefix.utf8.count <= Limits.nameBytes, after.utf8.count <= Limits.nameBytes else {
             throw .invalid(.nameInvalid)
         }
-        let index = try submit(.list, .list, timeout: timeout, now: now)
-        requests[index].allowsStale = stale
-        ListRequest.encode(
-            prefix: prefix, after: after, limit: limit, stale: stale, wantsIdentities: wantsIdentities,
-            into: &requests[index].body)
-        return requests.handle(index)
+        return try read(.list, isStale: stale, timeout: timeout, now: now) {
+            ListRequest.encode(
+                prefix: prefix, after: after, limit: limit, stale: stale, wantsIdentities: wantsIdentities, into: &$0)
+        }
     }
 
     /// Asks whether a token belongs to a current holder of the lease.
     package mutating func check(
         _ token: FencingToken, of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submitRead(.token, .token, of: name, timeout: timeout, now: now)
-        TokenRequest.encode(name: name, token: token, into: &requests[index].body)
-        return requests.handle(index)
+        try Self.validate(name)
+        return try read(.token, timeout: timeout, now: now) { TokenRequest.encode(name: name, token: token, into: &$0) }
     }
 
     /// Reads a page of the scheduled jobs whose names begin with a prefix, in byte order, after a name.
@@ -50,32 +46,28 @@ extension ClientCore {
         now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard max(prefix.utf8.count, after.utf8.count) <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        let index = try submit(.jobs, .jobs, timeout: timeout, now: now)
-        ListRequest.encode(prefix: prefix, after: after, limit: limit, stale: false, into: &requests[index].body)
-        return requests.handle(index)
+        return try read(.jobs, timeout: timeout, now: now) {
+            ListRequest.encode(prefix: prefix, after: after, limit: limit, stale: false, into: &$0)
+        }
     }
 
     /// Reads the past tenures of a lease.
     package mutating func getHistory(
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submitRead(.history, .history, of: name, timeout: timeout, now: now)
-        HistoryRequest.encode(name: name, into: &requests[index].body)
-        return requests.handle(index)
+        try Self.validate(name)
+        return try read(.history, timeout: timeout, now: now) { HistoryRequest.encode(name: name, into: &$0) }
     }
 
+    /// Reads the claims that wait for a lease.
     package mutating func getQueue(
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submitRead(.queue, .queue, of: name, timeout: timeout, now: now)
-        HistoryRequest.encode(name: name, into: &requests[index].body)
-        return requests.handle(index)
+        try Self.validate(name)
+        return try read(.queue, timeout: timeout, now: now) { HistoryRequest.encode(name: name, into: &$0) }
     }
 
-    private mutating func submitRead(
-        _ kind: RequestKind, _ operation: RequestOperation, of name: String, timeout: Nanoseconds?, now: MonotonicTime
-    ) throws(SubmissionError) -> Int {
+    private static func validate(_ name: String) throws(SubmissionError) {
         guard (1...Limits.nameBytes).contains(name.utf8.count) else { throw .invalid(.nameInvalid) }
-        return try submit(kind, operation, timeout: timeout, now: now)
     }
 }

@@ -11,13 +11,12 @@ extension ClientCore {
     ) throws(SubmissionError) -> RequestHandle {
         guard (1...Limits.nameBytes).contains(write.name.utf8.count) else { throw .invalid(.nameInvalid) }
         guard write.content?.count ?? 0 <= Limits.recordBytes else { throw .invalid(.recordTooLong) }
-        let index = try submit(.command, timeout: timeout, now: now)
-        requests[index].command = .writeRecord(write)
+        let request = try submit(.command, .writeRecord(write), timeout: timeout, now: now)
         switch write.claim {
         case .release(let claim), .complete(let claim): endLocally(ClaimReference(id: claim, name: write.name))
         case .none, .keep, .renew, .acquire, .lock, .vacate: break
         }
-        return requests.handle(index)
+        return requests.handle(request)
     }
 
     /// Reads one record, or a page of them.
@@ -27,9 +26,6 @@ extension ClientCore {
         guard request.isPrefix || !request.name.isEmpty, request.name.utf8.count <= Limits.nameBytes,
             request.after.utf8.count <= Limits.nameBytes
         else { throw .invalid(.nameInvalid) }
-        let index = try submit(.records, .records, timeout: timeout, now: now)
-        requests[index].allowsStale = request.isStale
-        request.encode(into: &requests[index].body)
-        return requests.handle(index)
+        return try read(.records, isStale: request.isStale, timeout: timeout, now: now) { request.encode(into: &$0) }
     }
 }

@@ -25,9 +25,8 @@ extension ClientCore {
         case .writeRecord(let write): return try writeRecord(write, timeout: timeout, now: now)
         default: if let error = operation.lengthError { throw .invalid(error) }
         }
-        let index = try submit(.command, timeout: timeout, now: now)
-        requests[index].command = operation
-        return requests.handle(index)
+        let request = try submit(.command, operation, timeout: timeout, now: now)
+        return requests.handle(request)
     }
 
     /// Acquires a lease. The client renews a managed lease until it is lost or released.
@@ -48,32 +47,30 @@ extension ClientCore {
         if isManaged, leases.reservedCount >= Swift.min(configuration.maxLeases, ClientLimits.leases) {
             throw .tooManyLeases
         }
-        let mayWait = acquire.wait != .none
-        if mayWait, requests.waitingAcquireCount >= ClientLimits.queuedAcquires { throw .tooManyRequests }
-        let index = try submit(.acquire, timeout: timeout, now: now)
-        if mayWait { requests.setMayWait(index) }
-        requests.wasLastRequestWait = acquire.wait == .forever
-        requests[index].responseTimeout = requests[index].deadline - now
-        if isManaged, mayWait {
-            // One silent node must not use up the time of a short wait.
-            requests[index].attemptTimeout = Swift.min(
-                requests[index].attemptTimeout, requests[index].responseTimeout / 2)
-        }
+        guard !isShutDown else { throw .shutDown }
+        let isManagedWaiter = isManaged && acquire.wait != .none
         var acquire = acquire
-        if isManaged, mayWait, acquire.ttlInQueue > ClientTiming.waitingTTL {
+        if isManagedWaiter, acquire.ttlInQueue > ClientTiming.waitingTTL {
             acquire.waitingTTL = ClientTiming.waitingTTL
         }
-        requests[index].command = .acquire(acquire)
-        requests[index].isManaged = isManaged
+        let request = try requests.submit(acquire, isManaged: isManaged, timeout: timeout, now: now)
+        if isManagedWaiter {
+            // One silent node must not use up the time of a short wait.
+            let attemptTimeout = Swift.min(configuration.attemptTimeout, requests[request].lifecycle.timeout / 2)
+            requests[request].attempts.setTimeout(attemptTimeout)
+        }
         needsNonce = true
         if isManaged { leases.reserve() }
-        if let previous, isManaged, previous.name == acquire.name, previous.clusterID == cluster.id,
-            acquire.capacity == Limits.unlimited, requests.queuedCount < ClientLimits.queuedAcquires
-        {
+        if isManaged, let previous, mayResume(previous, for: acquire) {
             advance(to: now)
-            resume(previous, by: index)
+            resume(previous, for: request)
         }
-        return requests.handle(index)
+        return requests.handle(request)
+    }
+
+    private func mayResume(_ previous: HeldLease, for acquire: Acquire) -> Bool {
+        let isSameLease = previous.name == acquire.name && previous.clusterID == cluster.id
+        return isSameLease && acquire.capacity == Limits.unlimited && requests.queuedCount < ClientLimits.queuedAcquires
     }
 
     /// Acquires a lease or joins its queue, and completes as soon as there is a claim. The caller renews the claim,
@@ -84,7 +81,7 @@ extension ClientCore {
         _ acquire: Acquire, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let request = try self.acquire(acquire, isManaged: false, timeout: timeout, now: now)
-        requests[Int(request.slot)].completesInQueue = true
+        if let index = requests.index(of: request) { requests[index].acquire?.letCompleteInQueue() }
         return request
     }
 
@@ -114,10 +111,9 @@ extension ClientCore {
         for item in items {
             guard item.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
         }
-        let index = try submit(.renew, timeout: timeout, now: now)
-        if let attemptTimeout { requests[index].attemptTimeout = attemptTimeout }
-        requests[index].command = .renew(items)
-        return requests.handle(index)
+        let request = try submit(.callerRenewal, .renew(items), timeout: timeout, now: now)
+        if let attemptTimeout { requests[request].attempts.setTimeout(attemptTimeout) }
+        return requests.handle(request)
     }
 
     /// Releases a claim. A managed lease of that claim is lost at once, whatever the result of the request is (trap
@@ -128,17 +124,17 @@ extension ClientCore {
         _ claim: ClaimReference, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        let index = try submit(.command, timeout: timeout, now: now)
-        requests[index].command = hasSucceeded ? .complete(claim) : .release(claim)
+        let request = try submit(
+            .command, hasSucceeded ? .complete(claim) : .release(claim), timeout: timeout, now: now)
         endLocally(claim)
-        return requests.handle(index)
+        return requests.handle(request)
     }
 
     /// Stops managing a claim that the caller releases.
     mutating func endLocally(_ claim: ClaimReference) {
-        for lease in leases.indices where leases[lease].isActive && leases[lease].details.claim == claim.id {
+        for lease in leases.indices where leases[lease].isActive && leases[lease].claim.id == claim.id {
             // The cluster rejects a claim under the name of another lease, and so does the client.
-            if claim.name.isEmpty || claim.name == leases[lease].details.name { endLocally(lease, .released) }
+            if claim.name.isEmpty || claim.name == leases[lease].claim.name { endLocally(lease, .released) }
         }
     }
 
@@ -147,11 +143,11 @@ extension ClientCore {
         _ lease: LeaseHandle, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
         guard let held = leases.index(of: lease) else { return nil }
-        let claim = ClaimReference(id: leases[held].details.claim, name: leases[held].details.name)
-        let index = try submit(.command, timeout: timeout, now: now)
-        requests[index].command = hasSucceeded ? .complete(claim) : .release(claim)
-        lose(held, .released)
-        return requests.handle(index)
+        let claim = leases[held].claim.reference
+        let request = try submit(
+            .command, hasSucceeded ? .complete(claim) : .release(claim), timeout: timeout, now: now)
+        leases.lose(held, .released, &context)
+        return requests.handle(request)
     }
 
     /// Cancels an acquire of this client or of another one. A managed lease that it created is lost at once.
@@ -162,17 +158,14 @@ extension ClientCore {
         _ cancel: Cancel, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard cancel.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        let index = try submit(.command, timeout: timeout, now: now)
-        requests[index].command = .cancel(cancel)
-        for lease in leases.indices where leases[lease].isActive && leases[lease].details.requestID == cancel.target {
+        let request = try submit(.command, .cancel(cancel), timeout: timeout, now: now)
+        for lease in leases.indices where leases[lease].isActive && leases[lease].claim.requestID == cancel.target {
             endLocally(lease, .cancelled)
         }
-        for other in requests.indices where requests.isActive(other) && requests[other].kind == .acquire {
-            if requests[other].callerID == nil, requests[other].id == cancel.target {
-                requests[other].isCancelled = true
-            }
+        for other in requests.indices where requests.isActive(other) && requests[other].message.id == cancel.target {
+            if requests[other].message.callerID == nil { requests[other].acquire?.cancel() }
         }
-        return requests.handle(index)
+        return requests.handle(request)
     }
 
     /// Stops waiting for a request. It completes as *not done* if no attempt can take effect any more, and otherwise as
@@ -180,7 +173,7 @@ extension ClientCore {
     package mutating func abandon(_ request: RequestHandle, now: MonotonicTime) {
         advance(to: now)
         guard let index = requests.index(of: request) else { return }
-        completeUnanswered(index, .abandoned)
+        giveUp(index, .abandoned)
     }
 
     /// Whether a request has no result yet.
@@ -188,7 +181,7 @@ extension ClientCore {
 
     /// Whether a request gives up a claim, or saves its value.
     package func endsOrUpdatesClaim(_ request: RequestHandle) -> Bool {
-        switch requests.index(of: request).flatMap({ requests[$0].command }) {
+        switch requests.index(of: request).flatMap({ requests[$0].message.command }) {
         case .release, .complete, .cancel, .update: true
         case .writeRecord(let write):
             switch write.claim {
@@ -205,13 +198,13 @@ extension ClientCore {
         isAcquiring = false
         for index in requests.indices where requests.isActive(index) {
             guard requests[index].kind == .acquire || requests[index].kind == .assignment else { continue }
-            completeUnanswered(index, .abandoned)
+            giveUp(index, .abandoned)
         }
     }
 
     /// Returns the ID of a request in the log, after it was sent.
     package func requestID(of request: RequestHandle) -> RequestID? {
-        requests.index(of: request).flatMap { requests[$0].id }
+        requests.index(of: request).flatMap { requests[$0].message.id }
     }
 
     /// Sends a command under its caller's ID. Call this in the turn that has submitted the command.
@@ -219,23 +212,48 @@ extension ClientCore {
     /// An acquire with such an ID completes as soon as it has a claim, and is not cancelled if its outcome is unknown.
     /// If the cluster has no room to remember the command, it is not retried: the caller decides.
     package mutating func setCallerID(_ id: CallerRequestID, of request: RequestHandle) {
-        guard let index = requests.index(of: request), requests[index].hasRequestID,
-            requests[index].sequence == nil
+        guard let index = requests.index(of: request), requests[index].message.needsID,
+            requests[index].message.id == nil
         else { return }
-        requests[index].callerID = id
-        requests[index].completesInQueue = true
+        requests[index].message.setCallerID(id)
+        requests[index].acquire?.letCompleteInQueue()
     }
 
     /// The number of requests in flight, with queued acquires, and with acquires that are being cancelled.
     package var requestsInFlight: Int { requests.callerRequestCount + requests.queuedCount }
 
+    /// Adds a command of a caller.
     mutating func submit(
-        _ kind: RequestKind, _ operation: RequestOperation = .command, timeout: Nanoseconds?, now: MonotonicTime
-    ) throws(SubmissionError) -> Int {
+        _ kind: RequestKind, _ command: Command.Operation, timeout: Nanoseconds?, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestIndex {
         guard !isShutDown else { throw .shutDown }
-        let index = try requests.submit(kind, timeout: timeout, now: now)
-        requests[index].operation = operation
-        return index
+        let request = try requests.submit(kind, timeout: timeout, now: now)
+        requests[request].message.setCommand(command)
+        return request
+    }
+
+    /// Adds a request of a caller that is no command.
+    /// - Parameter encode: Writes the body.
+    mutating func submit(
+        _ kind: RequestKind, asking operation: RequestOperation, of target: RequestTarget = .leader,
+        timeout: Nanoseconds?,
+        now: MonotonicTime, encode: (inout [UInt8]) -> Void = { _ in }
+    ) throws(SubmissionError) -> RequestIndex {
+        guard !isShutDown else { throw .shutDown }
+        let request = try requests.submit(kind, operation, to: target, timeout: timeout, now: now)
+        requests[request].message.editBody(encode)
+        return request
+    }
+
+    /// Adds a read that completes with its first answer.
+    /// - Parameter encode: Writes the body.
+    mutating func read(
+        _ operation: RequestOperation, isStale: Bool = false, timeout: Nanoseconds?, now: MonotonicTime,
+        encode: (inout [UInt8]) -> Void = { _ in }
+    ) throws(SubmissionError) -> RequestHandle {
+        let target: RequestTarget = isStale ? .anyNode : .leader
+        let request = try submit(.read, asking: operation, of: target, timeout: timeout, now: now, encode: encode)
+        return requests.handle(request)
     }
 }
 

@@ -1,432 +1,461 @@
 import LeaseModel
 import LeaseholdBase
+import LeaseholdWire
 
-/// The requests that are not completed yet: their slots, their timers, and the limits on new requests and retries.
+/// The phases of a request.
 ///
-/// A request moves from *ready* to *in flight* with each attempt, and through *backing off* to *ready* again. Queued
-/// acquires wait for a renewal instead. They do not count against the limit on requests.
+/// Most requests only take this cycle, until an answer completes them:
+///
+///     free ──submit──▶ ready ──recordAttempt──▶ inFlight
+///                       ▲ ▲                      │  │
+///                       │ └──makeReady───────────┘  │ backOff
+///                       └────makeReady── backingOff ◀┘
+///
+/// Three kinds of request have a further phase:
+///
+///     an acquire:         inFlight ──enqueue──▶ queued ──requeue──▶ backingOff or ready
+///                         ready ────resume────▶ queued
+///     a long poll:        inFlight ──awaitNotice──▶ awaitingNotice ──makeReady──▶ ready
+///     a managed renewal:  inFlight ──awaitLateAnswer──▶ awaitingLateAnswer
+///
+/// The labels are the transitions of the ``RequestTable``, and each says what causes it. A request can end in any phase:
+/// with an answer, at its deadline, or because its caller abandons it. An earlier attempt can still be answered while the
+/// request is `ready` or `backingOff`, and such a late answer has the same effect as in `inFlight`.
+enum RequestPhase: Sendable {
+    /// The row is unused.
+    case free
+    /// The request is sent as soon as nothing holds it back. The phase ends at the request's deadline.
+    case ready
+    /// The request pauses. At the end of the phase, it becomes ready.
+    case backingOff
+    /// An attempt was sent. If the phase ends without an answer, the attempt has timed out.
+    case inFlight
+    /// The claim of an acquire waits for its lease. The ``LeaseTable`` renews it, and a renewal or a notice reports the
+    /// grant. The phase ends one timeout after the wait, and the acquire fails then.
+    case queued
+    /// A node has answered that nothing has changed yet, and will send a notice. At the end of the phase, the request becomes
+    /// ready, because only another attempt shows that the node is still there.
+    case awaitingNotice
+    /// A managed renewal has timed out, and a new one replaces it. Its late answer can still extend its leases. The phase ends
+    /// when they have expired, and the request is removed then.
+    case awaitingLateAnswer
+}
+
+/// The phase of a request, and its times.
+struct RequestLifecycle: Sendable {
+    /// Counts the requests that have used this row.
+    fileprivate(set) var generation: UInt32 = 0
+    fileprivate(set) var phase = RequestPhase.free
+    fileprivate(set) var phaseEndsAt = MonotonicTime.never
+    /// When the request completes without an answer. For a managed renewal, that is when its last lease expires.
+    fileprivate(set) var deadline = MonotonicTime.never
+    /// How long the cluster may take to answer. A request that waits has this time again after its wait.
+    fileprivate(set) var timeout = Nanoseconds.zero
+}
+
+/// The requests that are not completed yet. Only the transitions in this file change their ``RequestPhase``.
+///
+/// The table also owns what all requests share: their timers, the order of sending, their numbers, and the retry budget.
 struct RequestTable: Sendable {
     private let configuration: ClientConfiguration
-    private var slots: [PendingRequest] = []
-    private var freeSlots: [UInt32] = []
+    private var requests: [PendingRequest] = []
+    private var freeRows: [RequestIndex] = []
     /// Requests to send, oldest first. Those that are no longer ready are skipped.
     private var readyQueue: [RequestHandle] = []
     /// When each request ends its phase.
     private var timers = DeadlineHeap()
+    private var sequences = SequenceWindow(limit: ClientLimits.sequenceWindow)
+    private var retryBudget: RetryBudget
+    /// The lists of finished renewals. Later renewals reuse their memory.
+    private var spareLeaseLists: [[LeaseHandle]] = []
 
     /// All requests, those that the client makes itself included.
     private(set) var count = 0
-    /// Requests of callers that are not queued, and the cancels and releases that follow from them.
-    private(set) var callerRequestCount = 0
-    /// Acquires that may wait in the queue of their lease.
-    private(set) var waitingAcquireCount = 0
-    /// Acquires that are in the queue of their lease.
+    private var managedRenewalCount = 0
+    /// Acquires in the phase `queued`.
     private(set) var queuedCount = 0
-
+    /// Acquires that may wait in the queue of their lease, whether they are queued or not.
+    private(set) var waitingAcquireCount = 0
     /// Whether the last request of a caller was an acquire that waits without a limit.
-    var wasLastRequestWait = false
-
-    private var sequences = SequenceWindow(limit: ClientLimits.sequenceWindow)
-    private var retryBudget: RetryBudget
+    private(set) var wasLastRequestWait = false
 
     init(_ configuration: ClientConfiguration, now: MonotonicTime) {
         self.configuration = configuration
         retryBudget = RetryBudget(reserve: configuration.retryBurst, now: now)
     }
 
-    subscript(index: Int) -> PendingRequest {
-        // Not `_read`: debug builds of Swift 6.3 can copy a field of a large value after they have freed it.
-        get { slots[index] }
-        _modify { yield &slots[index] }
+    // MARK: Lookup
+
+    subscript(index: RequestIndex) -> PendingRequest {
+        get { requests[index] }
+        _modify { yield &requests[index] }
     }
 
-    /// All slots, free ones included.
-    var indices: Range<Int> { slots.indices }
+    /// All rows, free ones included.
+    var indices: TableIndices<PendingRequest> { requests.rows }
 
-    func isActive(_ index: Int) -> Bool { slots[index].phase != .free }
+    /// The most requests that the table has had at the same time.
+    var rowCount: Int { requests.count }
 
-    func handle(_ index: Int) -> RequestHandle {
-        RequestHandle(slot: UInt32(index), generation: slots[index].generation)
+    /// The requests that count against the limit: those of callers that are not queued, and the cancels and releases that
+    /// follow from them.
+    var callerRequestCount: Int { count - managedRenewalCount - queuedCount }
+
+    func isActive(_ index: RequestIndex) -> Bool { requests[index].phase != .free }
+
+    func handle(_ index: RequestIndex) -> RequestHandle {
+        RequestHandle(slot: UInt32(index.rawValue), generation: requests[index].lifecycle.generation)
     }
 
-    /// Returns the slot of a caller's request that is not completed.
-    func index(of request: RequestHandle) -> Int? {
-        let index = Int(request.slot)
-        guard index < slots.count, slots[index].generation == request.generation, isActive(index),
-            !slots[index].kind.isInternal
+    /// Returns the request in a slot, if there is one.
+    func index(atSlot slot: Int) -> RequestIndex? {
+        slot < requests.count && isActive(RequestIndex(slot)) ? RequestIndex(slot) : nil
+    }
+
+    /// Returns a caller's request, unless it has completed.
+    func index(of request: RequestHandle) -> RequestIndex? {
+        guard let index = index(atSlot: Int(request.slot)), handle(index) == request, !requests[index].kind.isInternal
         else { return nil }
         return index
     }
 
-    /// Whether a request waits for this endpoint, and no other.
-    func isPinned(_ endpoint: Int) -> Bool {
-        slots.contains { $0.phase != .free && $0.pinnedEndpoint == endpoint }
+    /// Whether a request is pinned to an endpoint.
+    /// - Complexity: O(requests)
+    func hasRequest(pinnedTo endpoint: EndpointIndex) -> Bool {
+        requests.contains { $0.phase != .free && $0.target == .only(endpoint) }
     }
 
-    // MARK: Begin and end
+    // MARK: From free to ready
 
     /// Adds a request of a caller, to be sent in this turn.
-    mutating func submit(_ kind: RequestKind, timeout: Nanoseconds?, now: MonotonicTime) throws(SubmissionError) -> Int
-    {
+    mutating func submit(
+        _ kind: RequestKind, _ operation: RequestOperation = .command, to target: RequestTarget = .leader,
+        timeout: Nanoseconds?, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestIndex {
         guard callerRequestCount < Swift.min(configuration.maxConcurrentRequests, ClientLimits.requests) else {
             throw .tooManyRequests
         }
         retryBudget.recordRequest()
         wasLastRequestWait = false
-        let timeout = Swift.min(timeout ?? configuration.requestTimeout, ClientLimits.maxTimeout)
-        return add(kind, deadline: now + Swift.max(timeout, .zero))
-    }
-
-    /// Adds a command that the client sends itself, whatever the limits are.
-    mutating func addUndo(_ command: Command.Operation, deadline: MonotonicTime) {
-        let index = add(.undo, deadline: deadline)
-        slots[index].command = command
-    }
-
-    private mutating func add(_ kind: RequestKind, deadline: MonotonicTime) -> Int {
-        let index = allocate(kind)
-        slots[index].deadline = deadline
-        slots[index].attemptTimeout = configuration.attemptTimeout
+        let timeout = Swift.max(Swift.min(timeout ?? configuration.requestTimeout, ClientLimits.maxTimeout), .zero)
+        let index = takeFreeRow()
+        occupy(index, kind, operation, to: target, timeout: timeout, now: now)
         makeReady(index)
         return index
     }
 
-    private mutating func allocate(_ kind: RequestKind) -> Int {
-        let index: Int
-        if let last = freeSlots.popLast() {
-            index = Int(last)
-        } else {
-            index = slots.count
-            slots.append(PendingRequest())
-        }
-        slots[index].reset(kind: kind)
-        count += 1
-        if kind != .keepAlive { callerRequestCount += 1 }
+    /// Adds an acquire of a caller, to be sent in this turn.
+    mutating func submit(
+        _ acquire: Acquire, isManaged: Bool, timeout: Nanoseconds?, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestIndex {
+        let mayWait = acquire.wait != .none
+        if mayWait, waitingAcquireCount >= ClientLimits.queuedAcquires { throw .tooManyRequests }
+        let index = try submit(.acquire, timeout: timeout, now: now)
+        requests[index].message.setCommand(.acquire(acquire))
+        requests[index].acquire = AcquireState(isManaged: isManaged, mayWait: mayWait)
+        if mayWait { waitingAcquireCount += 1 }
+        wasLastRequestWait = acquire.wait == .forever
         return index
     }
 
-    mutating func remove(_ index: Int) {
-        if slots[index].kind != .keepAlive { callerRequestCount -= 1 }
-        slots[index].invalidate()
-        timers.remove(index)
-        freeSlots.append(UInt32(index))
-        count -= 1
-    }
-
-    /// Frees the slot of a request, and marks its numbers as answered.
-    ///
-    /// No attempt of the request is sent again, so the lowest unanswered number may pass it. An attempt that is still
-    /// in flight will then be refused by the cluster.
-    mutating func complete(_ index: Int) {
-        if let sequence = slots[index].cancelledSequence { sequences.markAnswered(sequence) }
-        if let sequence = slots[index].ownSequence { sequences.markAnswered(sequence) }
-        remove(index)
-    }
-
-    /// Replaces an abandoned acquire by a cancel, which is retried until it is answered (trap 66).
-    ///
-    /// The number of the acquire stays unanswered until then, so that the cluster can still find the acquire.
-    mutating func replaceByCancel(_ index: Int, of acquire: Acquire, _ target: RequestID, deadline: MonotonicTime) {
-        let cancel = Cancel(target: target, name: acquire.name, nonce: slots[index].nonce)
-        slots[index].reset(kind: .undo)
-        slots[index].cancelledSequence = target.sequence
-        slots[index].command = .cancel(cancel)
-        slots[index].deadline = deadline
-        slots[index].attemptTimeout = configuration.attemptTimeout
+    /// Adds a command that ends an unused claim, whatever the limit on requests is.
+    mutating func addUndo(_ command: Command.Operation, timeout: Nanoseconds, now: MonotonicTime) {
+        let index = takeFreeRow()
+        occupy(index, .undo, timeout: timeout, now: now)
+        requests[index].message.setCommand(command)
         makeReady(index)
     }
 
-    // MARK: Phases
-
-    private mutating func enter(_ phase: PendingRequest.Phase, _ index: Int, until time: MonotonicTime) {
-        slots[index].enter(phase, until: time)
-        timers.set(time, of: index)
-    }
-
-    /// Queues a request to be sent as soon as a suitable node is connected.
-    mutating func makeReady(_ index: Int) {
-        enter(.ready, index, until: slots[index].deadline)
+    /// Adds a managed renewal without leases, whatever the limit on requests is.
+    mutating func addRenewal(now: MonotonicTime) -> RequestIndex {
+        let index = takeFreeRow()
+        occupy(index, .managedRenewal, timeout: .zero, now: now)
+        managedRenewalCount += 1
+        requests[index].renewal = RenewalState(reusing: spareLeaseLists.popLast() ?? [])
+        requests[index].attempts.setTimeout(.max)
+        enter(.ready, index, until: now + configuration.attemptTimeout)
         readyQueue.append(handle(index))
+        return index
     }
 
-    /// Gives a request that is ready more time.
-    mutating func postponeDeadline(of index: Int, to deadline: MonotonicTime) {
-        slots[index].responseTimeout = slots[index].responseTimeout + (deadline - slots[index].deadline)
-        slots[index].deadline = deadline
+    /// Adds a lease to a new renewal. The renewal fails if it finds no node within a quarter of its shortest TTL.
+    mutating func add(_ due: DueRenewal, to index: RequestIndex, now: MonotonicTime) {
+        assert(
+            requests[index].kind == .managedRenewal && requests[index].phase == .ready, "the renewal was not sent yet")
+        requests[index].renewal?.add(due)
+        let attemptTimeout = Swift.min(requests[index].attempts.timeout, due.attemptTimeout)
+        requests[index].attempts.setTimeout(attemptTimeout)
+        requests[index].lifecycle.deadline = Swift.max(requests[index].deadline, due.expiresAt)
+        shortenReadyPhase(index, to: now + due.ttl / 4)
+    }
+
+    private mutating func takeFreeRow() -> RequestIndex { freeRows.popLast() ?? requests.appendRow(PendingRequest()) }
+
+    private mutating func occupy(
+        _ index: RequestIndex, _ kind: RequestKind, _ operation: RequestOperation = .command,
+        to target: RequestTarget = .leader, timeout: Nanoseconds, now: MonotonicTime
+    ) {
+        assert(requests[index].phase == .free, "a row has one request")
+        requests[index].reset(kind, operation, to: target, attemptTimeout: configuration.attemptTimeout)
+        requests[index].lifecycle.generation &+= 1
+        requests[index].lifecycle.timeout = timeout
+        requests[index].lifecycle.deadline = now + timeout
+        count += 1
+    }
+
+    // MARK: From ready to in flight
+
+    /// Records that an attempt was sent.
+    /// - Parameter tolerance: The attempt may be silent for at least this time.
+    mutating func recordAttempt(_ attempt: Attempt, of index: RequestIndex, tolerance: Nanoseconds = .zero) {
+        assert(requests[index].phase == .ready, "only a ready request is sent")
+        requests[index].attempts.record(attempt)
+        let timesOutAt = attempt.sentAt + Swift.max(requests[index].attempts.timeout, tolerance)
+        enter(.inFlight, index, until: Swift.min(timesOutAt, requests[index].deadline))
+    }
+
+    /// Gives a ready request more time, because it waits for the client's first survey.
+    mutating func extendDeadline(of index: RequestIndex, to deadline: MonotonicTime) {
+        assert(requests[index].phase == .ready, "only an unsent request gets more time")
+        let addedTime: Nanoseconds = deadline - requests[index].deadline
+        requests[index].lifecycle.timeout = requests[index].lifecycle.timeout + addedTime
+        requests[index].lifecycle.deadline = deadline
         enter(.ready, index, until: deadline)
     }
 
-    /// Queues a request to be sent at a time, or at its deadline if that is earlier.
-    mutating func postpone(_ index: Int, until time: MonotonicTime) {
-        enter(.backingOff, index, until: Swift.min(time, slots[index].deadline))
+    /// Lets a managed renewal wait for a node no longer than until a time. It fails then.
+    mutating func shortenReadyPhase(_ index: RequestIndex, to time: MonotonicTime) {
+        assert(
+            requests[index].kind == .managedRenewal && requests[index].phase == .ready, "the renewal was not sent yet")
+        enter(.ready, index, until: Swift.min(requests[index].lifecycle.phaseEndsAt, time))
     }
 
-    /// Schedules the next attempt after a failure, with a random delay.
-    /// - Parameter delay: The shortest delay, as the node has asked for.
-    mutating func retry(_ index: Int, after delay: Nanoseconds, at time: MonotonicTime, _ random: inout RandomSource) {
-        slots[index].failures += 1
-        slots[index].usesRetryBudget = !slots[index].isExemptFromLimits
-        let backoff = ClientTiming.retryBackoff.delay(afterFailures: slots[index].failures, &random)
-        postpone(index, until: time + delay + backoff)
+    // MARK: Back to ready
+
+    /// Queues a request for sending: after its pause, after a redirect to a known leader, or when a long poll asks again.
+    mutating func makeReady(_ index: RequestIndex) {
+        assert(requests[index].kind != .managedRenewal, "a managed renewal is sent only once")
+        enter(.ready, index, until: requests[index].deadline)
+        readyQueue.append(handle(index))
     }
 
-    /// Lets a request wait until a renewal reports the state of its claim.
-    mutating func awaitRenewal(_ index: Int, until time: MonotonicTime) { enter(.awaitingRenewal, index, until: time) }
+    /// Lets a request pause: after a failed attempt, or because it cannot be sent for a while. The pause ends at the
+    /// request's deadline at the latest.
+    mutating func backOff(_ index: RequestIndex, until time: MonotonicTime) {
+        assert(isActive(index) && requests[index].kind != .managedRenewal, "a managed renewal is sent only once")
+        enter(.backingOff, index, until: Swift.min(time, requests[index].deadline))
+    }
 
-    /// Lets a request wait for a node's notice about the claims that it follows.
-    mutating func awaitNotice(_ index: Int, until time: MonotonicTime) { enter(.awaitingNotice, index, until: time) }
+    /// Sends a command again under a new ID, because the cluster has refused the old one without executing it.
+    mutating func renumber(_ index: RequestIndex, because reason: RequestMessage.NewIDReason) {
+        requests[index].message.releaseID(because: reason, &sequences)
+        if reason == .copiedProcess { requests[index].attempts.forget() }
+        makeReady(index)
+    }
+
+    /// Starts a request again as if it were new, because the client has moved to another cluster.
+    mutating func restart(_ index: RequestIndex) {
+        assert(requests[index].isWithoutEffect, "a request never takes effect twice")
+        requests[index].message.releaseID(because: .restart, &sequences)
+        requests[index].attempts.forget()
+        requests[index].attempts.grantRetry()
+        if requests[index].phase != .ready { makeReady(index) }
+    }
+
+    // MARK: Queued acquires
+
+    /// Lets an acquire wait, because the cluster has queued its claim. Call ``recordWaitEnd(of:for:now:)`` before.
+    mutating func enqueue(_ index: RequestIndex, claim: LeaseHandle, position: UInt32) {
+        assert(requests[index].acquire?.mayWait == true, "only an acquire that may wait is queued")
+        requests[index].acquire?.enter(.queued(claim))
+        requests[index].acquire?.recordPosition(position)
+        requests[index].message.recordQueued(in: &sequences)
+        requests[index].attempts.discardInFlight()
+        let waitEnd = requests[index].acquire?.waitEnd?.latest
+        requests[index].lifecycle.deadline = waitEnd.map { $0 + requests[index].lifecycle.timeout } ?? .never
+        enter(.queued, index, until: requests[index].deadline)
+    }
+
+    /// Lets a new acquire wait until a renewal has shown whether a previous claim still holds the lease.
+    mutating func resume(_ index: RequestIndex, claim: LeaseHandle) {
+        assert(requests[index].kind == .acquire && requests[index].message.id == nil, "the acquire was not sent yet")
+        requests[index].acquire?.enter(.resuming(claim))
+        enter(.queued, index, until: requests[index].deadline)
+    }
+
+    /// Records when the limited wait of an acquire ends, unless that is known.
+    mutating func recordWaitEnd(of index: RequestIndex, for wait: Wait, now: MonotonicTime) {
+        let submittedAt = requests[index].deadline - requests[index].lifecycle.timeout
+        requests[index].acquire?.setWaitEnd(for: wait, submittedAt: submittedAt, now: now)
+    }
+
+    /// Sends an acquire again under a new ID, because its claim has ended without a grant.
+    /// - Parameter acquire: The command, with the rest of its wait.
+    mutating func requeue(_ index: RequestIndex, as acquire: Acquire, after delay: Nanoseconds, now: MonotonicTime) {
+        assert(requests[index].acquire?.place == .notQueued, "the old claim has left the queue")
+        requests[index].message.releaseID(because: .restart, &sequences)
+        requests[index].message.setCommand(.acquire(acquire))
+        requests[index].attempts.forget()
+        if delay == .zero { makeReady(index) } else { backOff(index, until: now + delay) }
+    }
+
+    // MARK: Long polls and late answers
+
+    /// Lets a long poll wait for a notice, because its node has answered that nothing has changed.
+    /// - Parameters:
+    ///   - time: When the request asks again.
+    ///   - deadline: Replaces the deadline of the request.
+    mutating func awaitNotice(_ index: RequestIndex, until time: MonotonicTime, deadline: MonotonicTime) {
+        assert(requests[index].longPoll != nil && requests[index].phase == .inFlight, "a long poll was just answered")
+        requests[index].lifecycle.deadline = deadline
+        requests[index].attempts.clearFailures()
+        enter(.awaitingNotice, index, until: time)
+    }
+
+    /// Keeps a managed renewal that has failed, as long as a late answer could extend its leases. Removes it if no answer
+    /// can arrive.
+    mutating func awaitLateAnswer(_ index: RequestIndex, at time: MonotonicTime) {
+        assert(requests[index].kind == .managedRenewal, "other requests are retried")
+        guard requests[index].attempts.newest != nil else { return remove(index) }
+        enter(.awaitingLateAnswer, index, until: Swift.max(requests[index].deadline, time + .milliseconds(1)))
+    }
+
+    // MARK: Back to free
+
+    /// Removes a request that has ended, and marks its numbers as answered.
+    mutating func remove(_ index: RequestIndex) {
+        requests[index].message.markAnswered(in: &sequences)
+        removeKeepingNumber(index)
+    }
+
+    /// Removes a request. Its number stays unanswered.
+    mutating func removeKeepingNumber(_ index: RequestIndex) {
+        vacate(index)
+        timers.remove(index.rawValue)
+        freeRows.append(index)
+    }
+
+    /// Replaces an acquire whose outcome is unknown by its cancel, which is retried until it is answered (trap 66).
+    ///
+    /// The number of the acquire stays unanswered until then, so that the cluster can still find the acquire.
+    mutating func replace(_ index: RequestIndex, by cancel: Cancel, timeout: Nanoseconds, now: MonotonicTime) {
+        assert(requests[index].message.id == cancel.target, "the cancel names this acquire")
+        vacate(index)
+        occupy(index, .undo, timeout: timeout, now: now)
+        requests[index].message.setCancel(cancel)
+        makeReady(index)
+    }
+
+    private mutating func vacate(_ index: RequestIndex) {
+        assert(isActive(index), "a request ends once")
+        setPhase(.free, index)
+        count -= 1
+        if requests[index].acquire?.mayWait == true { waitingAcquireCount -= 1 }
+        if let renewal = requests[index].renewal.take() {
+            managedRenewalCount -= 1
+            spareLeaseLists.append(renewal.leases)
+        }
+        requests[index].message.discardCommand()
+    }
+
+    // MARK: Timers
+
+    private mutating func enter(_ phase: RequestPhase, _ index: RequestIndex, until time: MonotonicTime) {
+        setPhase(phase, index)
+        requests[index].lifecycle.phaseEndsAt = time
+        timers.set(time, of: index.rawValue)
+    }
+
+    private mutating func setPhase(_ phase: RequestPhase, _ index: RequestIndex) {
+        if requests[index].phase == .queued { queuedCount -= 1 }
+        if phase == .queued { queuedCount += 1 }
+        requests[index].lifecycle.phase = phase
+    }
 
     /// No request ends its phase before this.
     var nextDeadline: MonotonicTime { timers.earliest }
 
-    /// Returns the requests whose phase has ended. The caller completes each one, or lets it enter another phase.
-    mutating func takeDue(now: MonotonicTime) -> [Int] {
-        var due: [Int] = []
-        while let index = timers.popDue(at: now) { due.append(index) }
+    /// Returns the requests whose phase has ended. The caller removes each one, or lets it enter another phase.
+    mutating func takeDue(now: MonotonicTime) -> [RequestIndex] {
+        var due: [RequestIndex] = []
+        while let slot = timers.popDue(at: now) { due.append(RequestIndex(slot)) }
         return due.sorted()
     }
 
     mutating func stopTimers() { timers = DeadlineHeap() }
 
-    // MARK: Sending
+    // MARK: The order of sending
 
     /// Whether requests wait to be sent.
     var hasReadyRequests: Bool { !readyQueue.isEmpty }
 
-    func isReady(_ request: RequestHandle) -> Bool {
-        let index = Int(request.slot)
-        return slots[index].phase == .ready && slots[index].generation == request.generation
+    /// Returns the request for an entry of the ready queue, if it is still ready.
+    func readyIndex(of request: RequestHandle) -> RequestIndex? {
+        let index = RequestIndex(Int(request.slot))
+        return requests[index].phase == .ready && handle(index) == request ? index : nil
     }
 
-    /// The slots of some requests that wait to be sent.
-    func readyIndices(where isIncluded: (PendingRequest) -> Bool) -> [Int] {
-        var found: [Int] = []
-        for request in readyQueue where isReady(request) && isIncluded(slots[Int(request.slot)]) {
-            found.append(Int(request.slot))
-        }
-        return found
+    /// The endpoints to which ready requests are pinned.
+    var awaitedEndpoints: [EndpointIndex] {
+        readyQueue.compactMap { readyIndex(of: $0).flatMap { requests[$0].target.pinnedEndpoint } }
+    }
+
+    /// The ready renewals that replace a failed one.
+    var unsentRepeatedRenewals: [RequestIndex] {
+        readyQueue.compactMap { readyIndex(of: $0) }.filter { requests[$0].renewal?.followsFailure == true }
     }
 
     /// Takes the queue of requests to send. The caller puts back those that have to wait.
-    mutating func takeReadyQueue() -> [RequestHandle] {
-        var queue: [RequestHandle] = []
-        swap(&queue, &readyQueue)
-        return queue
-    }
+    mutating func takeReadyQueue() -> [RequestHandle] { exchange(&readyQueue, with: []) }
 
     mutating func putBackReadyQueue(_ queue: consuming [RequestHandle]) {
         assert(readyQueue.isEmpty, "sending makes no request ready")
         readyQueue = queue
     }
 
-    /// Takes a retry from the budget. If none is left, the request is postponed and the result is false.
-    mutating func takeRetry(_ index: Int, _ context: inout ClientContext) -> Bool {
-        guard retryBudget.consume(now: context.now) else {
-            context.marks.hit(.budgetEmpty)
-            // Without jitter, one attempt a second could always meet the same periodic obstacle (trap 57).
-            let jitter = context.random.duration(in: .zero...(.milliseconds(250)))
-            postpone(index, until: retryBudget.nextRetry(now: context.now) + jitter)
-            return false
-        }
-        slots[index].usesRetryBudget = false
-        context.counts.retries += 1
+    // MARK: Numbers and the retry budget
+
+    /// Whether a request has a number, needs none, or can get one.
+    func canNumber(_ index: RequestIndex) -> Bool { !requests[index].message.needsOwnNumber || sequences.hasRoom }
+
+    /// Numbers and encodes a command for its next attempt. Other requests are not changed.
+    mutating func encode(_ index: RequestIndex, from sender: RequestMessage.Sender) {
+        requests[index].message.encode(from: sender, &sequences)
+    }
+
+    /// Takes a token from the retry budget for a request. Returns false if there is none.
+    mutating func takeRetryToken(for index: RequestIndex, now: MonotonicTime) -> Bool {
+        guard retryBudget.consume(now: now) else { return false }
+        requests[index].attempts.grantRetry()
         return true
     }
 
-    /// Whether the request has a number, needs none, or can get one.
-    func canNumber(_ index: Int) -> Bool {
-        !slots[index].hasRequestID || slots[index].sequence != nil || slots[index].callerID != nil
-            || sequences.hasRoom
-    }
-
-    /// Gives a command its number and encodes it, at its first attempt.
-    ///
-    /// All attempts have the same bytes (trap 24), except for the lowest unanswered number. With an old one, the
-    /// cluster could refuse the request for what it remembers of this client, and always would.
-    /// - Parameter identity: The client's identity at the node that gets the first attempt. If another node verifies
-    ///   another one, it refuses the command, whose claim would not belong to the client.
-    mutating func encode(
-        _ index: Int, instance: ClientInstance, nonce: UInt64 = 0, identity: String, newestLogTime: LogTime
-    ) {
-        guard slots[index].hasRequestID else { return encodeRenewal(index, identity: identity) }
-        let callerID = slots[index].callerID
-        if slots[index].sequence != nil {
-            guard callerID == nil else { return }
-            return Command.setLowestUnanswered(sequences.lowestUnanswered, in: &slots[index].body)
-        }
-        guard let sequence = callerID?.request.sequence ?? sequences.allocate() else { return }
-        (slots[index].instance, slots[index].sequence) = (callerID?.request.instance ?? instance, sequence)
-        let header = RequestHeader(
-            request: callerID?.request ?? RequestID(instance: instance, sequence: sequence),
-            lowestUnanswered: callerID?.lowestUnanswered ?? sequences.lowestUnanswered,
-            newestSeen: callerID?.newestSeen ?? newestLogTime, identity: identity)
-        guard var operation = slots[index].command else { return }
-        if case .forceEnd(var end) = operation, end.by.isEmpty {
-            end.by = identity
-            operation = .forceEnd(end)
-        }
-        // A caller with its own ID may repeat the acquire through another client.
-        if nonce != 0, callerID == nil, case .acquire(var acquire) = operation {
-            (acquire.nonce, slots[index].nonce) = (nonce, nonce)
-            operation = .acquire(acquire)
-        }
-        Command(header, operation).encode(into: &slots[index].body)
-    }
-
-    /// Encodes a caller's renewal for the identity of the client.
-    private mutating func encodeRenewal(_ index: Int, identity: String) {
-        guard case .renew(var items) = slots[index].command else { return }
-        // Without this reference to the items, changing them copies nothing.
-        slots[index].command = nil
-        for position in items.indices where items[position].identity != identity {
-            items[position].identity = identity
-        }
-        slots[index].body.removeAll(keepingCapacity: true)
-        Command.renew(items).encode(into: &slots[index].body)
-        slots[index].command = .renew(items)
-    }
-
-    /// - Parameter patience: The least time for which the attempt may be silent.
-    mutating func recordAttempt(_ index: Int, _ attempt: Attempt, patience: Nanoseconds = .zero) {
-        slots[index].recordAttempt(attempt)
-        let timeout = attempt.sentAt + Swift.max(slots[index].attemptTimeout, patience)
-        enter(.inFlight, index, until: Swift.min(timeout, slots[index].deadline))
-    }
-
-    /// Lets a command be sent under a new number. Its old number counts as answered.
-    mutating func releaseNumber(_ index: Int) {
-        if let sequence = slots[index].ownSequence { sequences.markAnswered(sequence) }
-        slots[index].sequence = nil
-        slots[index].body.removeAll(keepingCapacity: true)
-    }
-
-    // MARK: Queued acquires
-
-    mutating func setMayWait(_ index: Int) {
-        slots[index].mayWait = true
-        waitingAcquireCount += 1
-    }
-
-    mutating func clearMayWait(_ index: Int) {
-        guard slots[index].mayWait else { return }
-        slots[index].mayWait = false
-        waitingAcquireCount -= 1
-    }
-
-    /// Moves an acquire from the requests to the queue of its lease.
-    mutating func setQueued(_ index: Int, claim: LeaseHandle) {
-        slots[index].isQueued = true
-        // The claim is known to be this client's. With the nonce, a cancel would not find an answered acquire.
-        slots[index].nonce = 0
-        slots[index].lease = claim
-        callerRequestCount -= 1
-        queuedCount += 1
-    }
-
-    /// Moves an acquire back to the requests. Returns its claim.
-    mutating func clearQueued(_ index: Int) -> LeaseHandle? {
-        guard slots[index].isQueued else { return nil }
-        slots[index].isQueued = false
-        callerRequestCount += 1
-        queuedCount -= 1
-        return slots[index].lease.take()
-    }
-
-    /// Records when the wait of a newly queued acquire ends, and lets it wait until then.
-    mutating func beginWait(_ index: Int, for wait: Wait, position: UInt32, now: MonotonicTime) {
-        setWaitEnd(index, for: wait, now: now)
-        slots[index].deadline = slots[index].waitEndsAt + slots[index].responseTimeout
-        slots[index].queuePosition = Int(position)
-        // From now on the claim identifies the acquire. Thousands of queued acquires must not hold up other numbers.
-        if let sequence = slots[index].ownSequence { sequences.markAnswered(sequence) }
-        slots[index].discardAttempts()
-        awaitRenewal(index, until: slots[index].deadline)
-    }
-
-    /// Records when a limited wait ends, unless that is known.
-    mutating func setWaitEnd(_ index: Int, for wait: Wait, now: MonotonicTime) {
-        if case .upTo(let time) = wait, slots[index].waitEndsAt == .never {
-            slots[index].waitEndsAt = now + time
-            // The cluster received the request no earlier than it was sent, and no clock drifts by two percent.
-            let submittedAt = slots[index].deadline - slots[index].responseTimeout
-            slots[index].earliestWaitEnd = submittedAt + time - time / 50
-        }
-    }
-
-    // MARK: Renewals of managed leases
-
-    /// Adds a renewal without leases, to be sent in this turn.
-    mutating func addRenewal(now: MonotonicTime) -> Int {
-        let index = allocate(.keepAlive)
-        slots[index].attemptTimeout = .max
-        slots[index].deadline = now
-        enter(.ready, index, until: now + configuration.attemptTimeout)
-        readyQueue.append(handle(index))
-        return index
-    }
-
-    /// Adds a lease to a renewal, which fails if it finds no node within a quarter of the shortest TTL.
-    mutating func addLease(
-        _ lease: LeaseHandle, ttl: Nanoseconds, neededBy: MonotonicTime, expiresAt: MonotonicTime, to index: Int,
-        now: MonotonicTime
-    ) {
-        slots[index].renewedLeases.append(lease)
-        slots[index].neededBy = Swift.min(slots[index].neededBy, neededBy)
-        slots[index].deadline = Swift.max(slots[index].deadline, expiresAt)
-        enter(.ready, index, until: Swift.min(slots[index].phaseEndsAt, now + ttl / 4))
-    }
-
-    /// Until when a renewal leaves a node the time to answer its earlier attempt. Nil if there is no such attempt.
-    ///
-    /// With the defaults, an attempt has 7.5 s. For a managed lease, that is half of the TTL.
-    /// - Complexity: O(requests) if a renewal of managed leases has failed, otherwise O(1).
-    func endOfOpenRenewal(_ index: Int, at endpoint: Int) -> MonotonicTime? {
-        if slots[index].isCallerRenewal {
-            let attempt = slots[index].attempts.last { $0.endpoint == endpoint }
-            return attempt.map { $0.sentAt + slots[index].attemptTimeout * 15 / 2 }
-        }
-        guard slots[index].repeatsRenewal else { return nil }
-        var end: MonotonicTime?
-        for earlier in slots.indices where slots[earlier].phase == .awaitingLateAnswer {
-            guard let attempt = slots[earlier].attempts.last, attempt.endpoint == endpoint else { continue }
-            // A lease with a short TTL cannot wait for the renewal of one with a long TTL.
-            guard slots[earlier].neededBy <= slots[index].neededBy else { continue }
-            end = Swift.max(end ?? .zero, attempt.sentAt + slots[earlier].attemptTimeout * 5 / 2)
-        }
-        return end
-    }
-
-    /// Lets a renewal that is ready wait for another node, but no longer than until a time.
-    mutating func awaitOtherNode(_ index: Int, until time: MonotonicTime, now: MonotonicTime) {
-        guard slots[index].isCallerRenewal else {
-            return enter(.ready, index, until: Swift.min(slots[index].phaseEndsAt, time))
-        }
-        // A gateway has thousands of renewals, which must not be examined in every turn.
-        postpone(index, until: Swift.min(now + slots[index].attemptTimeout / 4, time))
-    }
-
-    /// Keeps a renewal that failed while a late answer could still extend its leases. Later renewals replace it.
-    mutating func awaitLateAnswer(_ index: Int, at time: MonotonicTime) {
-        guard !slots[index].attempts.isEmpty else { return remove(index) }
-        enter(.awaitingLateAnswer, index, until: Swift.max(slots[index].deadline, time + .milliseconds(1)))
-    }
+    /// Returns when the retry budget has its next token.
+    mutating func nextRetryToken(now: MonotonicTime) -> MonotonicTime { retryBudget.nextRetry(now: now) }
 
     // MARK: Invariants
 
     /// Describes an invariant that does not hold, if there is one.
+    /// - Complexity: O(requests)
     var brokenInvariant: String? {
-        let active = slots.filter { $0.phase != .free }
-        let queued = active.count(where: \.isQueued)
-        if count != active.count { return "\(active.count) requests are counted as \(count)" }
-        if count + freeSlots.count != slots.count { return "a slot is neither used nor free" }
-        if queuedCount != queued { return "\(queued) queued acquires are counted as \(queuedCount)" }
-        if callerRequestCount != active.count(where: { $0.kind != .keepAlive }) - queued {
-            return "\(callerRequestCount) requests of callers are counted"
+        var counted = (all: 0, renewals: 0, queued: 0, waiting: 0)
+        for index in indices where isActive(index) {
+            if let broken = brokenInvariant(of: requests[index]) { return "request \(index.rawValue) \(broken)" }
+            counted.all += 1
+            if requests[index].kind == .managedRenewal { counted.renewals += 1 }
+            if requests[index].phase == .queued { counted.queued += 1 }
+            if requests[index].acquire?.mayWait == true { counted.waiting += 1 }
         }
-        if waitingAcquireCount != active.count(where: \.mayWait) { return "\(waitingAcquireCount) waits are counted" }
-        for request in active where request.phaseEndsAt < nextDeadline {
-            return "a timer is earlier than \(nextDeadline)"
-        }
-        return nil
+        if count + freeRows.count != requests.count { return "a row is neither used nor free" }
+        let kept = (count, managedRenewalCount, queuedCount, waitingAcquireCount)
+        return kept == counted ? nil : "the requests \(counted) are counted as \(kept)"
+    }
+
+    private func brokenInvariant(of request: borrowing PendingRequest) -> String? {
+        if request.lifecycle.phaseEndsAt < nextDeadline { return "ends its phase before \(nextDeadline)" }
+        if (request.kind == .acquire) != (request.acquire != nil) { return "has the wrong parts for an acquire" }
+        if (request.kind == .managedRenewal) != (request.renewal != nil) { return "has the wrong parts for a renewal" }
+        let hasClaim = (request.acquire?.place ?? .notQueued) != .notQueued
+        return hasClaim == (request.phase == .queued) ? nil : "has a claim that does not fit its phase"
     }
 }

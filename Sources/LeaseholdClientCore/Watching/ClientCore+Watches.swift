@@ -34,10 +34,5 @@ extension ClientCore {
     package func confirmedAt(_ watch: WatchHandle) -> MonotonicTime { watches.confirmedAt(watch) }
 
     /// The node that serves the watches, while one does.
-    package var watchServer: NodeID? {
-        guard let index = watches.servingEndpoint, connections.endpoints[index].openConnection != nil else {
-            return nil
-        }
-        return connections.endpoints[index].node
-    }
+    package var watchServer: NodeID? { watches.servingEndpoint.flatMap { connections.connectedNode(at: $0) } }
 }

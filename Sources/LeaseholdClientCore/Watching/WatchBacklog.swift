@@ -9,7 +9,7 @@ struct WatchBacklog: Sendable {
     /// How a frame has arrived.
     struct Arrival {
         let kind: FrameKind
-        let endpoint: Int
+        let endpoint: EndpointIndex
         let connection: ConnectionID
         let time: MonotonicTime
     }
@@ -40,7 +40,7 @@ struct WatchBacklog: Sendable {
 extension ClientCore {
     /// Handles a response or a push for watches, now or in a later turn.
     mutating func receiveWatchFrame(
-        _ kind: FrameKind, _ body: RawSpan, from endpoint: Int, over connection: ConnectionID
+        _ kind: FrameKind, _ body: RawSpan, from endpoint: EndpointIndex, over connection: ConnectionID
     ) throws(ByteDecodingError) {
         let arrival = WatchBacklog.Arrival(kind: kind, endpoint: endpoint, connection: connection, time: context.now)
         if watchBacklog.isEmpty, try handleWatchFrame(body, arrival) { return }
@@ -63,7 +63,7 @@ extension ClientCore {
     /// Handles the waiting frames that fit into this turn. Discards those of closed connections.
     mutating func handleWatchBacklog() {
         while let (body, arrival) = watchBacklog.first {
-            if connections.endpoints[arrival.endpoint].openConnection == arrival.connection {
+            if connections.connection(at: arrival.endpoint) == arrival.connection {
                 do {
                     guard try unsafe handleWatchFrame(body.span.bytes, arrival) else { return }
                 } catch { handleProtocolError(of: arrival.endpoint) }
@@ -76,7 +76,8 @@ extension ClientCore {
     private mutating func handleWatchFrame(
         _ body: RawSpan, _ arrival: WatchBacklog.Arrival
     ) throws(ByteDecodingError) -> Bool {
-        let (index, byteCount) = (arrival.endpoint, body.byteCount + FrameHeader.byteCount)
+        let index = arrival.endpoint
+        let byteCount = body.byteCount + FrameHeader.byteCount
         guard arrival.kind == .push else {
             let answer = try ClientResponseView(decoding: body)
             if let endpoint = try watches.handleAnswer(answer, from: index, &connections, &context) {

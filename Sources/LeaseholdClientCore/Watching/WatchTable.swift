@@ -9,11 +9,16 @@ import LeaseholdWire
 struct WatchTable: Sendable {
     /// The node that serves the watches.
     private struct Server {
-        var endpoint: Int
+        var endpoint: EndpointIndex
         /// When the node was chosen.
         var since: MonotonicTime
         /// Since when the node is behind the position of a watch.
         var laggingSince: MonotonicTime?
+
+        /// When the node has been silent for too long.
+        func silenceDeadline(lastReceivedAt: MonotonicTime) -> MonotonicTime {
+            Swift.max(lastReceivedAt, since) + ClientTiming.watchTimeout
+        }
     }
 
     private let configuration: ClientConfiguration
@@ -22,13 +27,13 @@ struct WatchTable: Sendable {
     private(set) var count = 0
     private var generation: UInt32 = 0
     private var server: Server?
-    /// The endpoint where the search for a server continues; −1 before the first.
-    private var searchCursor = -1
+    /// The position among the endpoints at which the search for a server continues. Nil before the first search.
+    private var searchPosition: Int?
     /// No server is chosen before this.
     private var nextSearchAt = MonotonicTime.zero
     /// Nodes that failed to serve the watches, in a row.
     private var failures = 0
-    /// Whether the last server was left although its connection was open. Only that is a reason for a further lane.
+    /// Whether the watches have left their last server although it was connected. Only then do they dial a further lane.
     private var hasLeftConnectedNode = false
 
     init(_ configuration: ClientConfiguration) { self.configuration = configuration }
@@ -57,7 +62,8 @@ struct WatchTable: Sendable {
 
     mutating func removeAll() {
         watches.removeAll()
-        (count, server) = (0, nil)
+        count = 0
+        server = nil
     }
 
     func position(of watch: WatchHandle) -> EventPosition? { slot(of: watch).flatMap { watches[$0]?.position } }
@@ -72,7 +78,7 @@ struct WatchTable: Sendable {
     }
 
     /// The endpoint that serves at least one watch.
-    var servingEndpoint: Int? {
+    var servingEndpoint: EndpointIndex? {
         watches.contains { if case .served = $0?.state { true } else { false } } ? server?.endpoint : nil
     }
 
@@ -86,27 +92,27 @@ struct WatchTable: Sendable {
     /// - Returns: An endpoint whose connection the caller closes.
     mutating func maintain(
         handledUntil: MonotonicTime, _ connections: inout ConnectionPool, _ context: inout ClientContext
-    ) -> Int? {
+    ) -> EndpointIndex? {
         guard count > 0 else {
             server = nil
             return nil
         }
         if server == nil { chooseServer(connections, &context) }
         guard let server else { return nil }
-        let endpoint = connections.endpoints[server.endpoint]
-        switch endpoint.state {
-        case .idle:
-            if context.now >= endpoint.nextDialAt {
+        switch connections.progress(of: server.endpoint) {
+        case .idle(let nextDialAt):
+            if context.now >= nextDialAt {
                 connections.dial(server.endpoint, &context)
             } else {
                 serverLost(now: context.now)
             }
-        case .dialing(let since), .handshaking(_, let since):
-            guard context.now - since >= endpoint.dialTimeout else { return nil }
+        case .connecting(let timesOutAt):
+            guard context.now >= timesOutAt else { return nil }
             context.marks.hit(.dialTimedOut)
             return server.endpoint
-        case .open:
-            guard context.now < silenceDeadline(server, connections), handledUntil < answerDeadline else {
+        case .open(let lastReceivedAt):
+            guard context.now < server.silenceDeadline(lastReceivedAt: lastReceivedAt), handledUntil < answerDeadline
+            else {
                 context.marks.hit(.watchMovedForSilence)
                 return move(&connections, &context)
             }
@@ -127,21 +133,16 @@ struct WatchTable: Sendable {
         guard count > 0 else { return .never }
         let soonest = now + .milliseconds(1)
         guard let server else { return Swift.max(nextSearchAt, soonest) }
-        switch connections.endpoints[server.endpoint].state {
-        case .idle: return Swift.max(connections.endpoints[server.endpoint].nextDialAt, soonest)
-        case .dialing(let since), .handshaking(_, let since):
-            return since + connections.endpoints[server.endpoint].dialTimeout
-        case .open:
-            var deadline = Swift.min(silenceDeadline(server, connections), answerDeadline)
+        switch connections.progress(of: server.endpoint) {
+        case .idle(let nextDialAt): return Swift.max(nextDialAt, soonest)
+        case .connecting(let timesOutAt): return timesOutAt
+        case .open(let lastReceivedAt):
+            var deadline = Swift.min(server.silenceDeadline(lastReceivedAt: lastReceivedAt), answerDeadline)
             for watch in watches {
                 if case .idle(let until)? = watch?.state { deadline = Swift.min(deadline, Swift.max(until, soonest)) }
             }
             return deadline
         }
-    }
-
-    private func silenceDeadline(_ server: Server, _ connections: ConnectionPool) -> MonotonicTime {
-        Swift.max(connections.endpoints[server.endpoint].lastReceivedAt, server.since) + ClientTiming.watchTimeout
     }
 
     /// When the node should have answered all requests for watches.
@@ -155,12 +156,11 @@ struct WatchTable: Sendable {
     /// Chooses another node at each attempt. After two failures the leader is tried every second time: it is certainly
     /// a member, while a removed node would never report anything again.
     private mutating func chooseServer(_ connections: ConnectionPool, _ context: inout ClientContext) {
-        let endpoints = connections.endpoints
-        guard context.now >= nextSearchAt, !endpoints.isEmpty else { return }
-        func isReachable(_ index: Int) -> Bool {
-            guard endpoints[index].isIdle else { return true }
+        guard context.now >= nextSearchAt, connections.count > 0 else { return }
+        func isReachable(_ index: EndpointIndex) -> Bool {
+            guard connections.isIdle(index) else { return true }
             let isNeedless = connections.isFurtherLane(index) && !hasLeftConnectedNode
-            return !isNeedless && context.now >= connections.nextDialTime(index)
+            return !isNeedless && connections.isDialDue(index, now: context.now)
         }
         // While the client looks for a node that still has the next events, it asks all nodes in turn.
         let isLookingForEvents = watches.contains { ($0?.compactedCount ?? 0) > 0 }
@@ -169,22 +169,22 @@ struct WatchTable: Sendable {
             server = Server(endpoint: leader, since: context.now)
             return
         }
-        if searchCursor < 0 {
-            // The clients of a gateway share the connection of a lane, so they all begin with the first one.
-            searchCursor = connections.hasLoneEndpoint ? 0 : context.random.integer(in: 0...endpoints.count - 1)
-        }
-        for step in endpoints.indices {
-            let index = (searchCursor + step) % endpoints.count
+        // The clients of a gateway share the connection of a lane, so they all begin with the first one.
+        let start =
+            searchPosition ?? (connections.hasLoneEndpoint ? 0 : context.random.integer(in: 0...connections.count - 1))
+        searchPosition = start
+        for step in 0..<connections.count {
+            let index = connections.endpoint(wrapping: start + step)
             guard isReachable(index) else { continue }
-            searchCursor = index + 1
+            searchPosition = index.rawValue + 1
             server = Server(endpoint: index, since: context.now)
             return
         }
-        nextSearchAt = endpoints.reduce(.never) { Swift.min($0, $1.nextDialAt) }
+        nextSearchAt = connections.earliestDialTime
     }
 
     /// Leaves the server if its connection has ended.
-    mutating func handleDisconnection(of endpoint: Int, at time: MonotonicTime) {
+    mutating func handleDisconnection(of endpoint: EndpointIndex, at time: MonotonicTime) {
         if server?.endpoint == endpoint { serverLost(now: time) }
     }
 
@@ -202,7 +202,7 @@ struct WatchTable: Sendable {
 
     /// Moves the watches away from a node that is connected but does not serve them.
     /// - Returns: The endpoint, if only a new connection in its place can reach another node. The caller closes the connection.
-    private mutating func move(_ connections: inout ConnectionPool, _ context: inout ClientContext) -> Int? {
+    private mutating func move(_ connections: inout ConnectionPool, _ context: inout ClientContext) -> EndpointIndex? {
         for slot in watches.indices { cancel(slot, &connections, &context) }
         let previous = server?.endpoint
         serverLost(now: context.now)
@@ -214,7 +214,7 @@ struct WatchTable: Sendable {
     // MARK: Requests
 
     private mutating func request(
-        _ slot: Int, at endpoint: Int, _ connections: inout ConnectionPool, _ context: inout ClientContext
+        _ slot: Int, at endpoint: EndpointIndex, _ connections: inout ConnectionPool, _ context: inout ClientContext
     ) {
         guard let watch = watches[slot] else { return }
         let correlation = context.nextCorrelation(slot: ClientContext.CorrelationSlot.watch)
@@ -236,7 +236,7 @@ struct WatchTable: Sendable {
     ) {
         guard let watch = watches[slot], !watch.isIdle else { return }
         watches[slot]?.state = .idle(until: .zero)
-        guard let server, connections.endpoints[server.endpoint].openConnection != nil else { return }
+        guard let server, connections.isOpen(server.endpoint) else { return }
         let start = context.outgoing.count
         let correlation = context.nextCorrelation(slot: ClientContext.CorrelationSlot.watch)
         let header = ClientRequestHeader(
@@ -252,9 +252,9 @@ struct WatchTable: Sendable {
     /// Handles the answer to a request for a watch.
     /// - Returns: An endpoint whose connection the caller closes.
     mutating func handleAnswer(
-        _ answer: borrowing ClientResponseView, from endpoint: Int, _ connections: inout ConnectionPool,
+        _ answer: borrowing ClientResponseView, from endpoint: EndpointIndex, _ connections: inout ConnectionPool,
         _ context: inout ClientContext
-    ) throws(ByteDecodingError) -> Int? {
+    ) throws(ByteDecodingError) -> EndpointIndex? {
         let correlation = answer.header.correlation.rawValue
         guard server?.endpoint == endpoint,
             let slot = watches.firstIndex(where: { $0?.correlation == correlation && $0?.state == .requested })
@@ -298,7 +298,7 @@ struct WatchTable: Sendable {
     /// Delivers events to each watch of their topic whose position lies within the range that they cover.
     /// - Returns: False at the limit of the turn. Another call continues with the remaining watches.
     mutating func handleEvents(
-        _ events: borrowing WatchedEvents, from endpoint: Int, _ context: inout ClientContext
+        _ events: borrowing WatchedEvents, from endpoint: EndpointIndex, _ context: inout ClientContext
     ) throws(ByteDecodingError) -> Bool {
         guard server?.endpoint == endpoint else { return true }
         for slot in watches.indices {
@@ -320,9 +320,10 @@ struct WatchTable: Sendable {
     /// Handles a node's report that it has sent all events up to a position, and how current its own state is.
     /// - Returns: An endpoint whose connection the caller closes.
     mutating func handleMark(
-        _ mark: WatchProgress, from endpoint: Int, receivedAt: MonotonicTime, _ connections: inout ConnectionPool,
+        _ mark: WatchProgress, from endpoint: EndpointIndex, receivedAt: MonotonicTime,
+        _ connections: inout ConnectionPool,
         _ context: inout ClientContext
-    ) -> Int? {
+    ) -> EndpointIndex? {
         guard server?.endpoint == endpoint else { return nil }
         var isLagging = false
         for slot in watches.indices {
@@ -355,7 +356,7 @@ struct WatchTable: Sendable {
 
     /// Handles a node's report that it has discarded the next events of a watch.
     mutating func handleCompaction(
-        of correlation: CorrelationID, through floor: EventPosition, from endpoint: Int,
+        of correlation: CorrelationID, through floor: EventPosition, from endpoint: EndpointIndex,
         _ marks: inout MarkSet<ClientMark>
     ) {
         guard server?.endpoint == endpoint,
@@ -383,7 +384,7 @@ struct WatchTable: Sendable {
     /// last one, because it is known to be ahead of them, and other endpoints may no longer be members.
     private func mustAskNextNode(_ connections: ConnectionPool) -> Bool {
         let asked = watches.reduce(0) { $1?.state == .compacted ? Swift.max($0, $1?.compactedCount ?? 0) : $0 }
-        return asked < Swift.min(connections.endpoints.count, 3)
+        return asked < Swift.min(connections.count, 3)
     }
 
     /// Restarts a watch with the events from now on, and reports that events were missed.
@@ -394,7 +395,10 @@ struct WatchTable: Sendable {
 
     private mutating func forgetPosition(_ slot: Int) {
         guard var watch = watches[slot] else { return }
-        (watch.state, watch.position, watch.needsResync, watch.compactedCount) = (.idle(until: .zero), nil, true, 0)
+        watch.state = .idle(until: .zero)
+        watch.position = nil
+        watch.needsResync = true
+        watch.compactedCount = 0
         watches[slot] = watch
     }
 

@@ -12,15 +12,16 @@ final class ConnectionPoolTests: XCTestCase {
     }
 
     /// Connects an endpoint to the node with the next number.
-    private func connect(_ index: Int, in pool: inout ConnectionPool) {
+    private func connect(_ position: Int, in pool: inout ConnectionPool) {
+        let index = EndpointIndex(position)
         pool.dial(index, &context)
-        let connection = ConnectionID(UInt64(index) + 1)
+        let connection = ConnectionID(UInt64(position) + 1)
         pool.beginHandshake(index, over: connection, cluster: .uninitialized, &context)
         let welcome = ServerHello(
-            cluster: ClusterID(high: 1, low: 1), node: NodeID(UInt64(index) + 1),
+            cluster: ClusterID(high: 1, low: 1), node: NodeID(UInt64(position) + 1),
             logTime: .zero, leader: hint(nil, 0))
         pool.open(index, connection, welcome, now: context.now)
-        pool.recordContact(with: index, now: context.now)
+        pool.recordFrame(from: index, now: context.now)
         XCTAssertNil(pool.brokenInvariant)
     }
 
@@ -31,14 +32,14 @@ final class ConnectionPoolTests: XCTestCase {
     func testReportWithTheHigherTermWins() {
         var pool = pool()
         for index in 0..<3 { connect(index, in: &pool) }
-        let first = pool.handleReport(hint(2, 5), from: 0, isPinned: { _ in false }, &context)
+        let first = pool.handleReport(hint(2, 5), from: EndpointIndex(0), isPinned: { _ in false }, &context)
         XCTAssertEqual(first, .leaderChanged)
-        XCTAssertEqual(pool.leader, 1)
+        XCTAssertEqual(pool.leader, EndpointIndex(1))
         // The old leader does not know yet that its term has ended.
-        let late = pool.handleReport(hint(3, 4), from: 2, isPinned: { _ in false }, &context)
+        let late = pool.handleReport(hint(3, 4), from: EndpointIndex(2), isPinned: { _ in false }, &context)
         XCTAssertEqual(late, .unchanged)
-        XCTAssertEqual(pool.leader, 1)
-        let unknown = pool.handleReport(hint(nil, 5), from: 1, isPinned: { _ in false }, &context)
+        XCTAssertEqual(pool.leader, EndpointIndex(1))
+        let unknown = pool.handleReport(hint(nil, 5), from: EndpointIndex(1), isPinned: { _ in false }, &context)
         XCTAssertEqual(unknown, .leaderUnknown)
         XCTAssertNil(pool.leader)
         XCTAssertNil(pool.brokenInvariant)
@@ -48,10 +49,13 @@ final class ConnectionPoolTests: XCTestCase {
         var pool = pool()
         for index in 0..<2 { connect(index, in: &pool) }
         pool.demand.demandNow(context.now)
-        _ = pool.handleReport(hint(1, 5), from: 0, isPinned: { _ in false }, &context)
-        for _ in 0..<CircuitBreaker.threshold { pool.recordFailure(of: 1, at: context.now, &context) }
-        XCTAssertLessThan(pool.nextDeadline(hasReadyRequests: true, now: context.now), context.now + .seconds(1))
-        XCTAssertEqual(pool.nextDeadline(hasReadyRequests: true, now: context.now + .seconds(10)), .never)
+        _ = pool.handleReport(hint(1, 5), from: EndpointIndex(0), isPinned: { _ in false }, &context)
+        for _ in 0..<CircuitBreaker.threshold {
+            pool.recordLostRequest(at: EndpointIndex(1), time: context.now, &context.random)
+        }
+        let needs = ConnectionPool.Needs(hasReadyRequests: true)
+        XCTAssertLessThan(pool.nextDeadline(for: needs, now: context.now), context.now + .seconds(1))
+        XCTAssertEqual(pool.nextDeadline(for: needs, now: context.now + .seconds(10)), .never)
     }
 
     func testAdjacentBytesBecomeOneSend() {
@@ -62,7 +66,7 @@ final class ConnectionPoolTests: XCTestCase {
         for byte in UInt8(1)...3 {
             let start = context.outgoing.count
             context.outgoing.append(byte)
-            pool.queueSend(from: start, to: 0, &context)
+            pool.queueSend(from: start, to: EndpointIndex(0), &context)
         }
         guard context.effects.count == 1, case .send(_, 0..<3) = context.effects[0] else {
             XCTFail("\(context.effects)")
@@ -71,19 +75,20 @@ final class ConnectionPoolTests: XCTestCase {
         // The driver has processed the effect. Later bytes need another one.
         pool.finishSends()
         context.outgoing.append(4)
-        pool.queueSend(from: 3, to: 0, &context)
+        pool.queueSend(from: 3, to: EndpointIndex(0), &context)
         XCTAssertEqual(context.effects.count, 2)
     }
 
     func testFullPoolReplacesOnlyUnusedDiscoveredEndpoints() {
         var pool = pool(["n1:1", "n2:1"])
         for number in 3...ClientLimits.endpoints {
-            XCTAssertEqual(pool.endpoint(at: "n\(number):1", isPinned: { _ in false }), number - 1)
+            XCTAssertEqual(
+                pool.findOrAddEndpoint(at: "n\(number):1", isPinned: { _ in false }), EndpointIndex(number - 1))
         }
-        let replaced = pool.endpoint(at: "new:1", isPinned: { $0 == 2 })
-        XCTAssertEqual(replaced, 3)
+        let replaced = pool.findOrAddEndpoint(at: "new:1", isPinned: { $0 == EndpointIndex(2) })
+        XCTAssertEqual(replaced, EndpointIndex(3))
         XCTAssertEqual(pool.endpoints[3].address, "new:1")
-        let none = pool.endpoint(at: "newer:1", isPinned: { _ in true })
+        let none = pool.findOrAddEndpoint(at: "newer:1", isPinned: { _ in true })
         XCTAssertNil(none)
         XCTAssertEqual(pool.endpoints.count, ClientLimits.endpoints)
     }
@@ -91,7 +96,7 @@ final class ConnectionPoolTests: XCTestCase {
     func testDialIsPostponedAfterADisconnection() {
         var pool = pool(["n1:1"])
         connect(0, in: &pool)
-        pool.markDisconnected(0, at: context.now, shortestTTL: nil, &context)
+        pool.recordEnd(of: EndpointIndex(0), at: context.now, shortestTTL: nil, &context)
         XCTAssertTrue(pool.endpoints[0].isIdle)
         XCTAssertGreaterThanOrEqual(pool.endpoints[0].nextDialAt, context.now)
         XCTAssertNil(pool.leader)

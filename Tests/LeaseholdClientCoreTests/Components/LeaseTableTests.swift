@@ -7,48 +7,50 @@ import XCTest
 
 final class LeaseTableTests: XCTestCase {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000_000))
-    private var table = LeaseTable()
+    private var table = LeaseTable(ClientConfiguration(endpoints: []))
 
-    private func add(
-        _ claim: UInt64, _ phase: ManagedLease.Phase = .held, ttl: Nanoseconds = .seconds(15)
-    ) -> Int {
-        let end = context.now + ttl
-        let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(claim))
-        let details = HeldLease(
-            name: "jobs/\(claim)", claim: ClaimID(claim), token: FencingToken(claim), ttl: ttl, heldUntil: end,
-            requestID: request)
-        if case .held = phase { table.reserve() }
-        let index = table.add(details, phase, expiresAt: end, sentAt: context.now, &context)
-        table.updateDeadline(index, now: context.now)
+    private func claim(_ number: UInt64) -> ManagedLease.Claim {
+        let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(number))
+        return ManagedLease.Claim(
+            id: ClaimID(number), name: "jobs/\(number)", requestID: request, clusterID: .uninitialized)
+    }
+
+    /// Adds a held lease whose token equals its claim ID.
+    private func add(_ number: UInt64) throws -> LeaseIndex {
+        table.reserve()
+        let grant = ManagedLease.Grant(token: FencingToken(number), heldUntil: context.now + .seconds(15))
+        let handle = table.addHeld(claim(number), grant, ttl: .seconds(15), sentAt: context.now, &context)
         XCTAssertNil(table.brokenInvariant)
-        return index
+        return try XCTUnwrap(table.index(of: handle))
     }
 
     private func holding(_ token: UInt64) -> ClaimStatus {
         .holding(token: FencingToken(token), validFor: .seconds(15))
     }
 
-    func testOlderStatusNeverShortensALease() {
-        let index = add(1)
+    func testOlderStatusNeverShortensALease() throws {
+        let index = try add(1)
         let (end, now) = (table[index].expiresAt, context.now)
-        let result = table.apply(holding(1), to: index, validUntil: end - .seconds(5), sentAt: now, &context)
-        XCTAssertNil(result)
+        table.apply(holding(1), to: index, validUntil: end - .seconds(5), sentAt: now, &context)
+        XCTAssertTrue(table[index].isManaged)
         XCTAssertEqual(table[index].expiresAt, end)
         XCTAssertNil(table.brokenInvariant)
     }
 
-    func testStatusWithAnotherTokenEndsTheLease() {
-        let index = add(1)
+    func testStatusWithAnotherTokenEndsTheLease() throws {
+        let index = try add(1)
         let now = context.now
-        let result = table.apply(holding(2), to: index, validUntil: now + .seconds(60), sentAt: now, &context)
-        XCTAssertEqual(result, .claimUnknown)
+        table.apply(holding(2), to: index, validUntil: now + .seconds(60), sentAt: now, &context)
+        guard case .leaseChanged(_, .lost(.claimUnknown)) = context.effects.last else {
+            return XCTFail("\(context.effects)")
+        }
     }
 
-    func testSlotOfALostLeaseGetsANewHandle() {
-        let first = add(1)
+    func testSlotOfALostLeaseGetsANewHandle() throws {
+        let first = try add(1)
         let handle = table.handle(first)
         table.lose(first, .released, &context)
-        let second = add(2)
+        let second = try add(2)
         XCTAssertEqual(second, first)
         XCTAssertNil(table.index(of: handle))
         XCTAssertNotEqual(table.handle(second), handle)
@@ -58,26 +60,26 @@ final class LeaseTableTests: XCTestCase {
     }
 
     func testQueuedClaimIsRenewedAtTheEndOfItsWait() {
-        let index = add(1, .waiting, ttl: .seconds(60))
         let end = context.now + .seconds(2)
-        table[index].waitEndsAt = end
+        let waiter = ManagedLease.Waiter(request: RequestHandle(slot: 0, generation: 1), waitEndsAt: end)
+        let index = table.addWaiting(claim(1), waiter, ttl: .seconds(60), sentAt: context.now, &context.random)
         table.scheduleQueuedRenewal(index, sentAt: context.now, &context)
         XCTAssertTrue(table[index].isUrgent)
         XCTAssertGreaterThanOrEqual(table[index].nextRenewalAt, end)
         XCTAssertLessThanOrEqual(table[index].nextRenewalAt, end + .milliseconds(20))
     }
 
-    func testRenewalOmitsLostLeases() {
-        let (first, second) = (add(1), add(2))
-        var request = PendingRequest()
-        request.renewedLeases = [table.handle(first), table.handle(second)]
+    func testRenewalOmitsLostLeases() throws {
+        let first = try add(1)
+        let second = try add(2)
+        var handles = [table.handle(first), table.handle(second)]
         table.lose(first, .released, &context)
-        let hasLeases = table.encodeRenewal(&request, identity: "", now: context.now)
-        XCTAssertTrue(hasLeases)
-        XCTAssertEqual(request.renewedLeases, [table.handle(second)])
+        table.selectRenewalItems(from: &handles, identity: "", now: context.now)
+        XCTAssertEqual(handles, [table.handle(second)])
+        XCTAssertEqual(table.renewalItems.map(\.claimID), [ClaimID(2)])
         table.lose(second, .released, &context)
-        let hasMore = table.encodeRenewal(&request, identity: "", now: context.now)
-        XCTAssertFalse(hasMore)
+        table.selectRenewalItems(from: &handles, identity: "", now: context.now)
+        XCTAssertEqual(handles, [])
         XCTAssertNil(table.shortestTTL)
     }
 }

@@ -9,6 +9,9 @@ import XCTest
 final class RequestTableTests: XCTestCase {
     private let now = MonotonicTime(1_000_000_000)
 
+    private let sender = RequestMessage.Sender(
+        instance: ClientInstance(1), nonce: nil, identity: "", newestLogTime: .zero)
+
     private func table(_ adjust: (inout ClientConfiguration) -> Void = { _ in }) -> RequestTable {
         var configuration = ClientConfiguration(endpoints: [])
         adjust(&configuration)
@@ -21,11 +24,11 @@ final class RequestTableTests: XCTestCase {
 
     func testHandleIsInvalidAfterCompletion() throws {
         var table = table()
-        let first = try table.submit(.get, timeout: nil, now: now)
+        let first = try table.submit(.read, .get, timeout: nil, now: now)
         let handle = table.handle(first)
         XCTAssertEqual(table.index(of: handle), first)
-        table.complete(first)
-        let second = try table.submit(.get, timeout: nil, now: now)
+        table.remove(first)
+        let second = try table.submit(.read, .get, timeout: nil, now: now)
         XCTAssertEqual(second, first)
         XCTAssertNil(table.index(of: handle))
         XCTAssertNil(table.brokenInvariant)
@@ -33,28 +36,25 @@ final class RequestTableTests: XCTestCase {
 
     func testPostponedRequestEndsAtItsDeadline() throws {
         var table = table()
-        let index = try table.submit(.get, timeout: .seconds(1), now: now)
-        table.postpone(index, until: now + .seconds(60))
-        XCTAssertEqual(table[index].phaseEndsAt, now + .seconds(1))
+        let index = try table.submit(.read, .get, timeout: .seconds(1), now: now)
+        table.backOff(index, until: now + .seconds(60))
+        XCTAssertEqual(table[index].lifecycle.phaseEndsAt, now + .seconds(1))
         XCTAssertLessThanOrEqual(table.nextDeadline, now + .seconds(1))
     }
 
     func testQueuedAcquiresDoNotUseTheRequestLimit() throws {
         var table = table { $0.maxConcurrentRequests = 1 }
         for number in UInt32(0)..<10 {
-            let index = try table.submit(.acquire, timeout: nil, now: now)
-            table.setMayWait(index)
-            table[index].command = .acquire(acquire(wait: .forever))
-            table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
-            table.beginWait(index, for: .forever, position: 1, now: now)
-            table.setQueued(index, claim: LeaseHandle(slot: number, generation: 1))
+            let index = try table.submit(acquire(wait: .forever), isManaged: true, timeout: nil, now: now)
+            table.encode(index, from: sender)
+            table.enqueue(index, claim: LeaseHandle(slot: number, generation: 1), position: 1)
         }
         XCTAssertEqual(table.queuedCount, 10)
         XCTAssertEqual(table.callerRequestCount, 0)
         XCTAssertNil(table.brokenInvariant)
-        _ = try table.submit(.get, timeout: nil, now: now)
+        _ = try table.submit(.read, .get, timeout: nil, now: now)
         assertThrows(SubmissionError.tooManyRequests) {
-            try table.submit(.get, timeout: nil, now: now)
+            try table.submit(.read, .get, timeout: nil, now: now)
         }
     }
 
@@ -62,18 +62,17 @@ final class RequestTableTests: XCTestCase {
     func testCancelledAcquireStaysUnansweredUntilItsCancelCompletes() throws {
         var table = table()
         let acquire = acquire()
-        let index = try table.submit(.acquire, timeout: nil, now: now)
-        table[index].command = .acquire(acquire)
-        table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
-        let target = RequestID(instance: ClientInstance(1), sequence: try XCTUnwrap(table[index].sequence))
-        table.replaceByCancel(index, of: acquire, target, deadline: now + .seconds(30))
-        table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
-        XCTAssertEqual(try lowestUnanswered(table[index].body), target.sequence)
-        table.complete(index)
+        let index = try table.submit(acquire, isManaged: true, timeout: nil, now: now)
+        table.encode(index, from: sender)
+        let target = try XCTUnwrap(table[index].message.id)
+        table.replace(index, by: Cancel(target: target, name: acquire.name), timeout: .seconds(30), now: now)
+        table.encode(index, from: sender)
+        XCTAssertEqual(try lowestUnanswered(table[index].message.body), target.sequence)
+        table.remove(index)
         let next = try table.submit(.command, timeout: nil, now: now)
-        table[next].command = .release(ClaimReference(id: ClaimID(1), name: "jobs/a"))
-        table.encode(next, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
-        XCTAssertEqual(try lowestUnanswered(table[next].body), RequestSequence(3))
+        table[next].message.setCommand(.release(ClaimReference(id: ClaimID(1), name: "jobs/a")))
+        table.encode(next, from: sender)
+        XCTAssertEqual(try lowestUnanswered(table[next].message.body), RequestSequence(3))
         XCTAssertNil(table.brokenInvariant)
     }
 
@@ -88,10 +87,8 @@ final class RequestTableTests: XCTestCase {
         XCTAssertEqual(table.count, 0)
         XCTAssertNil(table.brokenInvariant)
         let sent = table.addRenewal(now: now)
-        table.recordAttempt(
-            sent,
-            Attempt(
-                correlation: 1, sentAt: now, connection: ConnectionID(1), endpoint: 0, isForwarded: false))
+        let route = Route(endpoint: EndpointIndex(0), connection: ConnectionID(1), isForwarded: false)
+        table.recordAttempt(Attempt(correlation: 1, sentAt: now, route: route), of: sent)
         table.awaitLateAnswer(sent, at: now)
         XCTAssertEqual(table[sent].phase, .awaitingLateAnswer)
         XCTAssertEqual(table.count, 1)

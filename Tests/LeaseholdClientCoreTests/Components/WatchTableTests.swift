@@ -28,10 +28,10 @@ final class WatchTableTests: XCTestCase {
         var dialed: [Bool] = []
         for _ in 0..<2 {
             _ = watches.maintain(handledUntil: context.now, &connections, &context)
-            dialed = connections.endpoints.map { !$0.isIdle }
+            dialed = connections.indices.map { !connections.isIdle($0) }
             guard let index = dialed.firstIndex(of: true) else { break }
             if dialed.filter({ $0 }).count == 2 { break }
-            watches.handleDisconnection(of: index, at: context.now)
+            watches.handleDisconnection(of: EndpointIndex(index), at: context.now)
         }
         XCTAssertEqual(dialed, [true, true])
         XCTAssertNil(watches.brokenInvariant)

@@ -5,16 +5,17 @@ import LeaseholdWire
 /// What a client knows of its cluster: the ID, the rules for leases, and another cluster that may have replaced it.
 ///
 /// A cluster that was restored from a backup has a new ID, usually at the same addresses. A client without a configured
-/// cluster ID stays with the cluster that its survey chose. It moves to another one only when it holds no lease, and
-/// when the other has been the only cluster with a leader at its endpoints for longer than requests last.
+/// cluster ID normally stays with the cluster that its survey chose. It moves to another cluster only if it holds no
+/// lease, and if that cluster has been the only one with a leader at the endpoints for at least ``changeDelay``.
 ///
-/// One endpoint is enough if the other cluster names the client's as its predecessor. Any other cluster needs a majority of
-/// the endpoints, so that one wrong address or DNS record attracts no client. A configured cluster ID prevents any move.
+/// The report of one endpoint is enough if the other cluster names the client's cluster as its predecessor, or if the
+/// survey could not decide between clusters. Otherwise a majority of the endpoints must report the other cluster, so
+/// that one wrong address or DNS record cannot attract the client. A configured cluster ID prevents any move.
 struct ClusterView: Sendable {
     /// Another cluster that endpoints report instead of this one.
     private struct Replacement {
         let id: ClusterID
-        /// Since when endpoints have reported no other cluster than this.
+        /// Since when this has been the only other cluster that endpoints report.
         let since: MonotonicTime
         /// Since when endpoints have reported clusters other than the client's.
         let searchingSince: MonotonicTime
@@ -64,8 +65,8 @@ struct ClusterView: Sendable {
 
     // MARK: Validity of leases
 
-    /// Returns until when a status proves that its claim holds the lease. The time counts from the sending of the
-    /// request (trap 67).
+    /// Returns the time until which the claim certainly holds the lease, according to a status. The validity counts
+    /// from when the request was sent, and not from when the answer arrived (trap 67).
     func validityEnd(of status: ClaimStatus, sentAt: MonotonicTime, now: MonotonicTime) -> MonotonicTime {
         #if PLANTED_BUGS
         if planted(.validityFromReply), case .holding(_, let validFor) = status {
@@ -86,7 +87,8 @@ struct ClusterView: Sendable {
 
     // MARK: Replacement
 
-    /// How long another cluster must be reported, and how old its last report may be.
+    /// How long endpoints must keep reporting another cluster before the client moves there. After a gap of this length
+    /// between two reports, the count starts again.
     private var changeDelay: Nanoseconds { Swift.max(configuration.requestTimeout, ClientTiming.clusterChangeDelay) }
 
     /// Whether endpoints should be asked for their cluster, even if the client has nothing else to do.
@@ -98,7 +100,8 @@ struct ClusterView: Sendable {
     mutating func recordOwnLeader() { (replacement, hasShownLeader) = (nil, true) }
 
     /// Records that a node belongs to another cluster, which has a leader.
-    /// - Returns: Since when all endpoints must have agreed for the client to move there, or nil if it is too early.
+    /// - Returns: Nil if it is too early to move there. Otherwise the time from which the reports of endpoints count.
+    ///   The client moves only if every endpoint is connected, or was tried since that time.
     mutating func recordOtherCluster(_ other: ClusterID, now: MonotonicTime) -> MonotonicTime? {
         let known = replacement.flatMap { now - $0.reportedAt < changeDelay ? $0 : nil }
         let since = known?.id == other ? known?.since ?? now : now

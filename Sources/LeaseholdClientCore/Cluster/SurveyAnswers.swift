@@ -26,10 +26,11 @@ package struct SurveyAnswers: Sendable {
     /// The error if several clusters have a leader.
     package var conflict: Refusal? { Refusal(mixing: all.filter(\.hasLeader).map { ($0.address, $0.cluster) }) }
 
-    /// Whether most endpoints lead to a cluster.
+    /// Whether a majority of the endpoints lead to the given cluster.
     ///
-    /// A name with several addresses may stand for several nodes, or for one node with an IPv4 and an IPv6 address. It has
-    /// one vote, which needs most of its addresses that have not failed.
+    /// Each endpoint has one vote, even if its name resolves to several addresses, because those may be the IPv4 and
+    /// IPv6 addresses of a single node. An endpoint votes for the cluster if a majority of its addresses lead there.
+    /// Addresses that have failed are not counted.
     /// - Parameter endpoints: The addresses of each endpoint.
     package func isNamedByMajority(_ cluster: ClusterID, of endpoints: [[String]]) -> Bool {
         let agreeing = all.filter { $0.cluster == cluster }.map(\.address)

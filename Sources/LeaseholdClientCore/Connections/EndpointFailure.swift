@@ -4,7 +4,7 @@ package import LeaseholdWire
 /// Why an endpoint has not served a client.
 package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
     package enum Cause: Hashable, Sendable {
-        /// The connection has ended or failed, for a reason without a case of its own.
+        /// The connection has ended or failed, for a reason that no other case covers.
         case closed
         case silent
         case unresolved
@@ -68,7 +68,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             }
         }
 
-        /// The only classification of failed connections.
+        /// The error code for this cause. This is the only place that maps failed connections to error codes.
         var errorCode: ErrorCode {
             switch self {
             case .closed, .silent, .unresolved, .notListening, .unconfirmed, .noLeader: .unreachable
@@ -84,7 +84,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             }
         }
 
-        /// What to do next. Empty if the detail says that.
+        /// What the user should do next. Empty if the detail of the failure already says what to do.
         package var advice: String {
             switch self {
             case .closed, .notListening: "check the addresses, and that the nodes are running"
@@ -105,12 +105,14 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
 
     package let cause: Cause
     package internal(set) var address: String
-    /// What the node or the system has said, for people.
+    /// The message of the node or the operating system, as text for people to read.
     package let detail: String
     /// Whether a request has timed out on an open connection.
     private(set) var isRequestTimeout = false
 
-    /// - Parameter address: A client core fills it in.
+    /// Creates a failure.
+    /// - Parameter address: The address of the endpoint. It may be left empty if a client core records the failure,
+    ///   because the core fills it in.
     package init(_ cause: Cause, at address: String = "", _ detail: String) {
         self.cause = cause
         self.address = address
@@ -132,7 +134,8 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
     package init(_ error: ConnectionErrorMessage, at address: String = "") {
         let (cause, detail): (Cause, String) =
             switch error.code {
-            // A client always begins with its hello. Only the peer port expects another one.
+            // A client always begins with its hello. So a node that still expects a handshake was reached at its peer
+            // port, which expects the hello of another node.
             case .handshakeExpected?: (.wrongPort, "wrong port")
             case .notReady?: (.notReady, error.message)
             case .wrongCluster?: (.otherCluster, error.message)
@@ -144,7 +147,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         self.init(cause, at: address, detail)
     }
 
-    /// The stable code of the cause of a lost lease.
+    /// The stable code that is reported when a lease is lost because of this failure.
     package var lossCode: String { lossCause.code }
 
     /// Explains why a lease was not renewed.
@@ -164,14 +167,15 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension Refusal {
-    /// Explains why no endpoint has served a request, by the most telling failure.
+    /// Explains why no endpoint has served a request, using the failure with the highest rank.
     ///
-    /// One good endpoint is enough. So a mistake in the settings gives its code only if all endpoints show one. Otherwise
-    /// a retry may help. An identity is refused by all nodes alike.
+    /// A request needs only one working endpoint. So a mistake in the settings is reported with its own error code only
+    /// if every endpoint shows such a mistake. Otherwise the code is `unreachable`, because a retry may help. A refused
+    /// identity is the exception: one endpoint is enough, because all nodes would refuse that identity.
     /// - Parameters:
-    ///   - failures: The newest one of each endpoint that has failed.
+    ///   - failures: The newest failure of each endpoint that has failed.
     ///   - endpointCount: How many endpoints there are.
-    ///   - areDefault: Whether they are those of `leasehold dev`, and have never led to a node.
+    ///   - areDefault: Whether the endpoints are the defaults of `leasehold dev`, and have never led to a node.
     package init(_ failures: [EndpointFailure], endpointCount: Int, areDefault: Bool) {
         guard let telling = failures.max(by: { $0.cause.rank < $1.cause.rank }) else {
             self.init(.unreachable, message: "no leader was reached; \(EndpointFailure.Cause.noLeader.advice)")
@@ -181,7 +185,7 @@ extension Refusal {
         let isCertain = !telling.cause.isAboutSettings || telling.cause == .unauthenticated || mistakes >= endpointCount
         let alike = failures.filter { $0.detail == telling.detail }.map(\.address).joined(separator: ", ")
         var parts = ["\(alike): \(telling.detail)"]
-        // Without any answer, each endpoint may have its own trouble.
+        // If no endpoint has answered, list the other failures too, because each endpoint may have a different problem.
         let hasAnswer = telling.cause.hasReachedNode || telling.cause == .wrongPort
         for other in failures where !hasAnswer && other.detail != telling.detail {
             parts.append("\(other.address): \(other.detail)")

@@ -16,9 +16,9 @@ package enum ClientMark: UInt8, CoverageMark {
     case lateGrantRetried
     /// An acquire with an unknown outcome is cancelled.
     case acquireUndone
-    /// A request that had expired was sent again under another number.
+    /// The cluster refused a request as expired, and the client sent it again under a new request number.
     case renumbered
-    /// An answer arrived that was no longer waited for.
+    /// An answer arrived after the client had stopped waiting for it.
     case lateAnswerIgnored
     /// A node did not know the outcome of a request, which is retried.
     case unknownRetried
@@ -74,7 +74,7 @@ package enum ClientMark: UInt8, CoverageMark {
     case acquireQueued
     /// The client renewed a queued claim because of a grant notice.
     case grantNoticeFollowed
-    /// The notice of a grant has proved enough, so that no renewal was needed.
+    /// A grant notice proved that the lease is held for long enough, so no renewal was needed to confirm the grant.
     case grantNoticeAccepted
     /// A request was repeated before its timeout, because another node leads.
     case resentToNewLeader
@@ -94,7 +94,8 @@ package enum ClientMark: UInt8, CoverageMark {
     case directPathRestored
     /// The client reconnected to an address because another node may answer there.
     case reconnectedElsewhere
-    /// A further connection to a lone endpoint reached a node to which the client was already connected.
+    /// The client opened another connection to its only endpoint, and closed it because it reached a node to which the
+    /// client was already connected.
     case duplicateConnectionClosed
     /// A client with leases connected to a second node.
     case spareDialed

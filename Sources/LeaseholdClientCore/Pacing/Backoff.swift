@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
-/// Random delays with a limit that doubles with each failure (full jitter), so that clients which failed together do
-/// not return together (trap 57).
+/// Exponential backoff with full jitter: each delay is random, up to a limit that doubles with each failure. The
+/// randomness keeps clients that failed together from retrying together (trap 57).
 package struct Backoff: Hashable, Sendable {
     /// The limit after the first failure.
     package var shortest: Nanoseconds
@@ -25,7 +25,8 @@ package struct Backoff: Hashable, Sendable {
         random.duration(in: .zero...bound(afterFailures: failures))
     }
 
-    /// The backoff of renewals: from 50 ms, or a twentieth of a short TTL, to a tenth of the TTL.
+    /// Returns the backoff for renewals. Its limit starts at 50 ms, or at a twentieth of the TTL if that is shorter,
+    /// and grows to a tenth of the TTL.
     package static func renewal(ttl: Nanoseconds) -> Backoff {
         Backoff(shortest: Swift.min(.milliseconds(50), ttl / 20), longest: ttl / 10)
     }

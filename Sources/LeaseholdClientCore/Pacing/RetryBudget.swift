@@ -6,7 +6,7 @@ import LeaseholdBase
 /// one token a second is added, so that a single request is also retried. Renewals, releases and cancels are never
 /// limited, because that would lose or block leases. The first retry after a lost connection or leader is free too.
 struct RetryBudget: Sendable {
-    /// A token is a second of refill.
+    /// One token, in the unit of `level`. The unit is a nanosecond of refill, and a token refills in one second.
     private static let token: Int64 = 1_000_000_000
     private static let requestShare = token / 10
     private let capacity: Int64
@@ -14,7 +14,7 @@ struct RetryBudget: Sendable {
     private var refilledAt: MonotonicTime
 
     /// Creates a full bucket.
-    /// - Parameter reserve: How many retries it holds.
+    /// - Parameter reserve: How many retries the full bucket allows.
     init(reserve: Int, now: MonotonicTime) {
         capacity = Int64(Swift.max(1, reserve)) * Self.token
         level = capacity
@@ -24,7 +24,7 @@ struct RetryBudget: Sendable {
     /// Adds the share of a new request.
     mutating func recordRequest() { level = Swift.min(capacity, level + Self.requestShare) }
 
-    /// Takes a retry. Returns false if there is none.
+    /// Takes the token for one retry. Returns false if no whole token is left.
     mutating func consume(now: MonotonicTime) -> Bool {
         refill(now)
         guard level >= Self.token else { return false }
@@ -32,7 +32,7 @@ struct RetryBudget: Sendable {
         return true
     }
 
-    /// Returns when the next retry will be available, without further requests.
+    /// Returns when the next retry will be available, assuming that no further request adds to the bucket.
     mutating func nextRetry(now: MonotonicTime) -> MonotonicTime {
         refill(now)
         return now + Nanoseconds(Swift.max(0, Self.token - level))

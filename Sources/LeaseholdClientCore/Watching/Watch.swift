@@ -11,11 +11,12 @@ package struct WatchHandle: Hashable, Sendable {
 
 /// What a watch reports. After each start, no event is missing and none is repeated.
 package enum WatchUpdate: Hashable, Sendable {
-    /// All events after this position follow. To learn the current state, read it now: the answer includes at least
-    /// everything up to this position.
+    /// The watch has started, and reports all events after this position. To learn the current state, read it now. The
+    /// answer to that read includes at least everything up to this position.
     ///
-    /// This is the first update of a watch without a position. It comes again, with `isResync`, if all nodes have
-    /// discarded events that the watch needs. Then the state has to be read again.
+    /// This is the first update of a watch that was created without a position. It is also reported, with `isResync`
+    /// set, if the watch has missed events: the nodes that were asked have discarded them, or the client has moved to
+    /// another cluster. The caller must then read the state again.
     case begins(after: EventPosition, isResync: Bool)
     /// Events in order, as a range of ``ClientCore/watchedEvents``.
     case events(Range<Int>)
@@ -27,12 +28,13 @@ package enum WatchUpdate: Hashable, Sendable {
 struct Watch: Sendable {
     /// The state of the watch at the node that serves this client's watches.
     enum State: Equatable {
-        /// The watch is requested at this time or later.
+        /// The watch has not been requested from the node. The client requests it at this time or later.
         case idle(until: MonotonicTime)
         case requested
         /// The node sends events under this topic.
         case served(topic: UInt64)
-        /// The node has discarded the next events. The next step follows when it has answered for all watches.
+        /// The node has discarded the events that the watch needs next. Once the node has answered for all watches, the
+        /// client either asks another node or resyncs this watch.
         case compacted
     }
 
@@ -40,11 +42,12 @@ struct Watch: Sendable {
     let scope: WatchScope
     /// All events up to here were reported; nil before the start.
     var position: EventPosition?
-    /// The position at the start, if it may never have existed.
+    /// The position at which the caller started the watch, if the client does not trust that this position exists. A
+    /// node that is behind it does not count as lagging.
     var unverifiedPosition: EventPosition?
-    /// Everything that had happened by this time was reported.
+    /// The time up to which the watch is known to be complete: every event before it was reported.
     var confirmedAt = MonotonicTime.zero
-    /// Events were missed, and the next start reports that.
+    /// Whether events were missed. If so, the next `begins` update has `isResync` set.
     var needsResync = false
     var state = State.idle(until: .zero)
     var requestedAt = MonotonicTime.zero

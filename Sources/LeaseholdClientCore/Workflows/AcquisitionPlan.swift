@@ -3,16 +3,16 @@ package import LeaseholdBase
 
 /// How a client acquires several leases: in which order, and how long it waits for each.
 ///
-/// All clients acquire in the byte order of the names. A client therefore waits only for a name above all that it
-/// holds, and the waits cannot form a cycle. For the same reason, a client that loses a lease while it waits releases
-/// all others before it starts again.
+/// All clients acquire leases in the byte order of their names, which prevents deadlock. A client waits only for a name
+/// that sorts after all names that it holds, so the waits cannot form a cycle. To keep that order, a client that loses
+/// a lease while it waits releases all its other leases before it starts again.
 package struct AcquisitionPlan: Sendable {
     /// The most names in one call.
     package static var maxNames: Int { 100 }
 
     /// The names in the order in which to acquire them, without duplicates.
     package let names: [String]
-    /// For each name of the caller, its index in ``names``.
+    /// For each name in the caller's original list, its index in ``names``.
     package let indices: [Int]
     /// When the wait for all leases ends.
     package let deadline: MonotonicTime

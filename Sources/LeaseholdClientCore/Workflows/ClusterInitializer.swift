@@ -9,7 +9,7 @@ package struct ClusterInitializer: Sendable {
         /// This run has initialized the cluster, and it has a leader.
         case initialized(ClusterID)
         case exists(ClusterID, isReady: Bool)
-        /// A node has seen a cluster, of which no declared node answers.
+        /// No declared node answers as a member of a cluster, but this node's directory records that it has seen one.
         case seen(ClusterID, by: String)
         /// The endpoints belong to several clusters, or would initialize several.
         case ambiguous
@@ -30,7 +30,8 @@ package struct ClusterInitializer: Sendable {
     package private(set) var endpoints: [String]
     package private(set) var request = InitializeRequest()
     private var initialized: ClusterID?
-    /// Whether a request with a ticket has had no clear response.
+    /// Whether this run may have initialized a cluster: a node has said so, or a request with a ticket was not answered
+    /// at every address.
     private var mayHaveInitialized = false
     private var obstacle: String?
 
@@ -41,12 +42,14 @@ package struct ClusterInitializer: Sendable {
 
     /// Records the responses of a round.
     /// - Parameter responders: The nodes that have answered at any address of the endpoints.
-    /// - Parameter askedCount: How many addresses were asked, if names have added to the number of endpoints.
+    /// - Parameter askedCount: How many addresses were asked. This exceeds the number of endpoints if a name resolves
+    ///   to several addresses.
     /// - Returns: Nil if another round follows.
     package mutating func record(
         _ responses: [InitializeResponse], from responders: [InitializeResponder] = [], askedCount: Int = 0
     ) -> Outcome? {
-        // A ticket has been sent only after a round without such a name.
+        // Refuse to continue if two processes answer under the same declared name. A round with a ticket skips this
+        // check, because a ticket is sent only after a round that has passed it.
         if request.ticket == nil, initialized == nil,
             let shared = responders.first(where: { one in responders.contains { $0.name == one.name && $0 != one } })
         {
@@ -74,7 +77,8 @@ package struct ClusterInitializer: Sendable {
         if let cluster = initialized ?? clusters.first {
             guard clusters.allSatisfy({ $0 == cluster }) else { return .ambiguous }
             guard initialized != nil else { return .exists(cluster, isReady: isReady) }
-            // One run acts once, even if a crash undoes the first entry.
+            // Wait until the new cluster is ready, and send no further ticket. One run initializes at most one cluster,
+            // even if a crash undoes the first entry.
             return isReady ? .initialized(cluster) : nil
         }
         if let refusal { return refusal }

@@ -21,7 +21,8 @@ package struct ObservedHolders: Hashable, Sendable {
     /// The position of the last change, or of the read. A watch has to start here.
     package private(set) var position: EventPosition
 
-    /// Whether a listed holder has left while others were omitted. Only a new read finds those.
+    /// Whether the lease must be read again. A listed holder has left, so there is room for a holder that was omitted,
+    /// and only a new read can find that holder.
     package private(set) var needsRead = false
     private var hasOmittedHolders: Bool
 

@@ -1,9 +1,12 @@
 package import LeaseholdBase
 
-/// The pauses before failed work runs again: between half and all of a limit that doubles from 200 ms to 30 s.
+/// Computes the pause before failed work runs again.
+///
+/// The pause is random, between half of a limit and the whole limit. The limit starts at 200 ms and doubles with each
+/// failure, up to 30 s.
 package struct WorkBackoff: Sendable {
     private static let limits = Backoff(shortest: .milliseconds(200), longest: .seconds(30))
-    /// Work that has run for this long has recovered.
+    /// Work that has run for this long counts as recovered, and its earlier failures are forgotten.
     static let recoveryTime = Nanoseconds.seconds(30)
 
     /// Failures in a row.
@@ -11,8 +14,9 @@ package struct WorkBackoff: Sendable {
 
     package init() {}
 
-    /// Records the failure of an attempt that ran for this time, and returns the pause. A long attempt resets the limit.
-    /// - Parameter minimum: The least number of failures in a row that the attempt counts as.
+    /// Records that an attempt has failed after running for `time`, and returns the pause before the next attempt. An
+    /// attempt that ran for at least ``recoveryTime`` resets the limit.
+    /// - Parameter minimum: The count of failures in a row is raised to at least this number.
     package mutating func recordFailure(
         after time: Nanoseconds, countingAtLeast minimum: Int = 1, _ random: inout RandomSource
     ) -> Nanoseconds {

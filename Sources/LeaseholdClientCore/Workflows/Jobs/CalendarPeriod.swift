@@ -2,7 +2,8 @@ package import LeaseholdBase
 
 /// Divides the local calendar into the occurrences of a job.
 ///
-/// All libraries must derive the same text. `Tools/clients/occurrences.json` has their test vectors.
+/// The client libraries of all languages must derive the same name for an occurrence. `Tools/clients/occurrences.json`
+/// has their test vectors.
 package enum CalendarPeriod: Hashable, Sendable {
     /// A part of a day, counted from midnight.
     case minutes(Int)
@@ -11,7 +12,8 @@ package enum CalendarPeriod: Hashable, Sendable {
     case week
     case month
 
-    /// Nil unless the length is a week, or whole minutes that divide a day.
+    /// Creates the period of a given length. Returns nil unless the length is a week, or a whole number of minutes that
+    /// divides a day.
     package init?(length: Nanoseconds) {
         let (minutes, rest) = length.rawValue.quotientAndRemainder(dividingBy: Nanoseconds.seconds(60).rawValue)
         guard minutes > 0, rest == 0 else { return nil }
@@ -33,9 +35,10 @@ package enum CalendarPeriod: Hashable, Sendable {
         }
     }
 
-    /// The occurrence that contains a time.
+    /// Returns the name of the occurrence that contains a time.
     ///
-    /// The local time is never converted back, so times that daylight saving skips or repeats need no rule.
+    /// The time is converted to local time, but never back. So local times that daylight saving skips or repeats need
+    /// no special rule.
     package func occurrence(at time: WallTime, in zone: ZoneRules) -> String {
         let offset = zone.offset(at: time)
         return name(atLocal: time.unixSeconds + offset, offset: offset)
@@ -58,7 +61,8 @@ package enum CalendarPeriod: Hashable, Sendable {
             return "\(year)-W\(week.twoDigits)"
         case .minutes(let minutes):
             let start = "\(month)-\(date.day.twoDigits)T\(Self.clock(minutes: second / 60 / minutes * minutes))"
-            // Schedulers run frequent jobs in both copies of a repeated hour. The offset tells them apart.
+            // Add the UTC offset to the name of a period of up to an hour. When daylight saving ends, an hour repeats,
+            // and schedulers run such jobs in both copies of that hour. The offset tells the two runs apart.
             guard minutes <= 60 else { return start }
             return offset == 0
                 ? "\(start)Z" : "\(start)\(offset < 0 ? "-" : "+")\(Self.clock(minutes: abs(offset) / 60))"

@@ -1,17 +1,21 @@
 package import LeaseholdBase
 
-/// When a schedule fires within each of its periods. An occurrence then lasts from one firing to the next, so that a
-/// retry never takes the place of the next run.
+/// The time at which a schedule fires within each of its periods.
 ///
-/// All libraries must derive the same text. `Tools/clients/occurrences.json` has their test vectors.
+/// With a firing time, an occurrence lasts from one firing to the next instead of following the calendar. So a late
+/// retry still belongs to its own occurrence, and never takes the place of the next run.
+///
+/// The client libraries of all languages must derive the same name for an occurrence. `Tools/clients/occurrences.json`
+/// has their test vectors.
 package struct FiringTime: Hashable, Sendable {
     private let period: CalendarPeriod
     /// The day of the week from 0 for Monday, or the day of the month from 1.
     private let day: Int
-    /// Since midnight.
+    /// The time of day, in seconds since midnight.
     private let seconds: Int
 
-    /// Parses `22:00`; for a week `Sun 22:00`, and for a month `28 22:00`. Nil for any other text.
+    /// Parses a firing time: `Sun 22:00` for a week, `28 22:00` for a month, and `22:00` for any shorter period.
+    /// Returns nil for text in any other form.
     package init?(_ text: String, in period: CalendarPeriod) {
         func number(_ digits: ArraySlice<UInt8>, in range: ClosedRange<Int>) -> Int? {
             guard (1...2).contains(digits.count), digits.allSatisfy({ (48...57).contains($0) }) else { return nil }
@@ -36,10 +40,14 @@ package struct FiringTime: Hashable, Sendable {
         (self.period, self.day, seconds) = (period, day, 3_600 * hour + 60 * minute)
     }
 
-    /// Names the period of the latest firing. A clock may be slow by a tenth of the period, and at most by a minute.
+    /// Returns the name of the period in which the schedule last fired.
     ///
-    /// A schedule of up to an hour fires in both copies of a repeated hour, and not in a skipped one. A longer one fires
-    /// in the first copy, or when the skipped hour ends.
+    /// This machine's clock may be behind the scheduler's. So a firing already counts shortly before its time: by a
+    /// tenth of the period, but at most by a minute.
+    ///
+    /// Daylight saving repeats or skips an hour. A schedule with a period of up to an hour fires in both copies of a
+    /// repeated hour, and does not fire in a skipped hour. A schedule with a longer period fires only in the first copy
+    /// of a repeated hour. If its time is skipped, it fires when the skipped hour ends.
     package func occurrence(at time: WallTime, in zone: ZoneRules) -> String {
         func offset(at second: Int) -> Int { zone.offset(at: WallTime(UInt64(max(0, second)) * 1_000_000_000)) }
         let now = time.unixSeconds + min(length / 10, 60)
@@ -59,7 +67,8 @@ package struct FiringTime: Hashable, Sendable {
 
     private var length: Int { Int(period.length.rawValue / 1_000_000_000) }
 
-    /// Both times are local, in seconds since 1970.
+    /// Returns the latest firing at or before a time. The argument and the result are local times, in seconds since
+    /// 1970.
     private func latestFiring(atLocal local: Int) -> Int {
         // Day zero was a Thursday.
         let first = seconds + (period == .week ? (day - 3) * 86_400 : 0)

@@ -8,7 +8,7 @@ struct YearlyZoneRule: Sendable {
     init(_ text: [UInt8]) throws(ByteDecodingError) {
         var parser = Parser(rest: text[...])
         try parser.skipAbbreviation()
-        // POSIX counts offsets westwards.
+        // Negate the offset, because POSIX counts offsets west of UTC as positive.
         standardOffset = -(try parser.seconds(maxHours: 24))
         if parser.rest.isEmpty { return }
         try parser.skipAbbreviation()
@@ -26,7 +26,8 @@ struct YearlyZoneRule: Sendable {
             let times = (year - 1...year + 1).map { change.localSeconds(in: $0) - offsetBefore }
             return times.last { $0 <= time.unixSeconds } ?? .min
         }
-        // Permanent daylight saving starts at the instant at which it ends.
+        // Daylight saving applies if its latest start is not before its latest end. The two are equal in a zone with
+        // permanent daylight saving, whose rule starts it again at the instant at which it ends.
         let start = latest(daylight.start, offsetBefore: standardOffset)
         return start >= latest(daylight.end, offsetBefore: daylight.offset) ? daylight.offset : standardOffset
     }
@@ -34,9 +35,9 @@ struct YearlyZoneRule: Sendable {
     private enum Day {
         /// Sunday is weekday 0, and week 5 is the last one of the month.
         case ofMonth(Int, week: Int, weekday: Int)
-        /// From 1, without February 29.
+        /// The day of the year, counted from 1. February 29 is never counted.
         case julian(Int)
-        /// From 0.
+        /// The day of the year, counted from 0. February 29 is counted in leap years.
         case ofYear(Int)
 
         func unixDay(in year: Int) -> Int {

@@ -2,12 +2,13 @@ package import LeaseholdBase
 
 /// The offsets of a time zone, from a TZif file of version 2 or later (RFC 9636).
 ///
-/// The C library reads other zones only through the variable `TZ`, which a program with threads must not change.
+/// This type parses the file itself. The C library can switch to another zone only through the environment variable
+/// `TZ`, which a program with threads must not change.
 package struct ZoneRules: Sendable {
     package static let utc = ZoneRules()
 
     private var firstOffset = 0
-    /// In the order of their times, which are Unix seconds.
+    /// The changes of the offset, in chronological order. Their times are Unix seconds.
     private var transitions: [(time: Int, offset: Int)] = []
     /// Applies from the last transition on.
     private var yearlyRule: YearlyZoneRule?
@@ -60,7 +61,7 @@ package struct ZoneRules: Sendable {
             guard start.hasPrefix(text: "TZif") else { throw .invalid }
             var counts: [Int] = []
             for _ in 0..<6 { counts.append(Int(try reader.uint32().byteSwapped)) }
-            // The times in a file with leap seconds are not Unix times.
+            // Refuse a file with leap seconds, because its times are not Unix times.
             guard counts[2] == 0 else { throw .unsupported }
             (transitions, types, otherBytes) = (counts[3], counts[4], counts[0] + counts[1] + counts[5])
         }

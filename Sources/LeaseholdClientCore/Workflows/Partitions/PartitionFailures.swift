@@ -1,19 +1,21 @@
 import LeaseModel
 import LeaseholdBase
 
-/// The failures of one worker's work: how long each partition pauses, and which ones the worker declines.
+/// Tracks the failures of one worker's work. It decides how long a partition pauses after a failure, and which
+/// partitions the worker declines, so that the group can assign them to other workers.
 struct PartitionFailures: Sendable {
     private struct Partition {
         var backoff = WorkBackoff()
-        /// ``MonotonicTime/never`` while the work hangs.
+        /// Until when the worker declines the partition. This is ``MonotonicTime/never`` while the work hangs.
         var declinedUntil = MonotonicTime.zero
-        /// The pause after the current attempt, once that has failed.
+        /// The pause that follows the current attempt. Nil unless that attempt has failed.
         var pause: Nanoseconds?
     }
 
-    /// Fewer failures in a row move no partition.
+    /// The worker declines a partition after this many failures in a row. Hung work reaches this count at once.
     private static let failuresBeforeDecline = 3
-    /// A decline outlasts the pause, so a partition that keeps failing stays declined without a gap.
+    /// How long a decline lasts for each failure in a row. A decline lasts longer than the pause before the next
+    /// attempt, so a partition that keeps failing stays declined without a gap.
     private static let declinePerFailure = Nanoseconds.seconds(20)
     private static let longestDecline = Nanoseconds.seconds(180)
 
@@ -32,7 +34,8 @@ struct PartitionFailures: Sendable {
         if partitions[partition].pause == nil { partitions[partition].backoff = WorkBackoff() }
     }
 
-    /// Counts the failure of an attempt once. Returns the pause after it.
+    /// Records that the current attempt has failed, and returns the pause before the next attempt. A second call for
+    /// the same attempt counts nothing, and returns the same pause.
     mutating func recordFailure(
         of partition: Int, after duration: Nanoseconds, isHung: Bool, now: MonotonicTime, _ random: inout RandomSource
     ) -> Nanoseconds {

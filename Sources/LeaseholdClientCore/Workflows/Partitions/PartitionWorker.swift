@@ -12,7 +12,7 @@ package import LeaseholdWire
 ///       └─────────────────────┴─────────────────────┴────────────────────┘
 ///                    the acquire has failed, or the work has returned and the lease is released
 ///
-/// The worker decides nothing about safety. That comes from the lease of each partition.
+/// Safety does not depend on these decisions. The lease of each partition ensures that it has at most one owner.
 package struct PartitionWorker: Sendable {
     package enum Action: Hashable, Sendable {
         /// Send ``PartitionWorker/registration(holder:ttl:)``. Report the grant with
@@ -40,22 +40,26 @@ package struct PartitionWorker: Sendable {
         case stop(Int)
     }
 
-    /// Owners give nothing up until the workers have been unchanged for this long, so that workers that start together
-    /// cause one round of moves.
+    /// How long the set of workers must stay unchanged before a worker gives up a running partition. Workers that start
+    /// together then cause only one round of moves.
     package static let quietPeriod = Nanoseconds.seconds(1)
-    /// Workers that keep changing delay a move by no more than this.
+    /// The longest time for which a move is delayed if the set of workers keeps changing.
     package static let maxMoveDelay = Nanoseconds.seconds(5)
     /// How long one read waits for a change.
     package static let readWait = Nanoseconds.seconds(60)
-    /// The pause after an update of the registration. Each update makes all workers read their assignment.
+    /// The pause between two updates of the registration. It limits the load, because each update makes all workers
+    /// read their assignment.
     private static let updatePause = Nanoseconds.seconds(1)
-    /// Work that has run for longer than the longest delay begins again with the shortest.
+    /// The backoff before a failed registration, read or acquire is repeated. It starts again from the shortest delay
+    /// after a registration or a partition was held for longer than the longest delay.
     private static let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(5))
 
-    /// The pause of acquires after the target has changed although the workers have not.
+    /// The backoff for ``pauseAcquires(now:)``. It applies when this worker's target changes although the set of
+    /// workers has not changed.
     private static let shiftBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(5))
 
-    /// A request that the worker makes again and again.
+    /// The state of a request that the worker repeats: its registration, a read, an update, or the acquire of a
+    /// partition.
     private struct Activity {
         enum Phase { case idle, requested, running, ending }
 
@@ -80,7 +84,8 @@ package struct PartitionWorker: Sendable {
             return true
         }
 
-        /// Records the end. One that the worker has not asked for delays the next request.
+        /// Records that the activity has ended. An end that the worker did not ask for counts as a failure, and delays
+        /// the next request.
         mutating func end(retryAfter: Nanoseconds, now: MonotonicTime, _ random: inout RandomSource) {
             if runningTime(at: now) > backoff.longest { failures = 0 }
             if phase != .ending {
@@ -104,26 +109,28 @@ package struct PartitionWorker: Sendable {
     private var isTarget: [Bool]
     /// The partitions whose phase or target has changed since the last actions.
     private var changedPartitions: [Int] = []
-    /// When a timer of some partition ends.
+    /// When all partitions must be checked again, because a retry delay or a pause of acquires ends.
     private var partitionsDeadline = MonotonicTime.never
     private var activeCount = 0
     /// The next read. Nil before the first registration.
     private var request: AssignmentRequest?
     private var lastClaim: ClaimID?
     private var workersVersion: UInt64?
-    /// When the workers first changed after the last round of moves, and when the next round begins.
+    /// Set while moves are delayed. `since` is when the set of workers first changed after the last round of moves, and
+    /// `at` is when the next round begins.
     private var pendingMoves: (since: MonotonicTime, at: MonotonicTime)?
 
     /// No partition is acquired before this time.
     private var acquiresResumeAt = MonotonicTime.zero
-    /// How many such pauses have followed each other.
+    /// How many pauses of acquires have followed each other.
     private var pauseCount = 0
 
     private var rollCall: ClaimID?
     private var isRenewalDue = false
     private var failures: PartitionFailures
     private var updating = Activity()
-    /// The value of the registration, if the update in flight succeeds. Nil if it is unknown.
+    /// The declined partitions that the registration lists, assuming that the update in flight succeeds. Nil after a
+    /// failed update, when the value of the registration is unknown.
     private var reportedDeclines: PartitionSet?
 
     /// Creates a worker. The caller draws the seed at random, and the worker's ID follows from it.
@@ -167,14 +174,15 @@ package struct PartitionWorker: Sendable {
         partitionsDeadline = .zero
     }
 
-    /// Records that the worker is registered. Every later read reflects that.
+    /// Records that the worker is registered. Later reads accept only an assignment that includes this registration.
     /// - Returns: Whether the worker keeps the registration. If not, the driver releases it.
     @discardableResult
     package mutating func handleRegistration(_ claim: ClaimID, now: MonotonicTime) -> Bool {
         guard registering.phase == .requested else { return false }
         (registering.phase, registering.startedAt) = (.running, now)
         request = request ?? AssignmentRequest(group: group, worker: identity.id)
-        // A new claim may be from a cluster that has replaced the old one, so its index may be lower.
+        // Restart the minimum index of reads at the new claim, even if that lowers it. The claim may come from a
+        // cluster that has replaced the old one, and whose log indices are lower.
         if claim != lastClaim { request?.minIndex = LogIndex(claim.rawValue) }
         if claim != lastClaim { reportedDeclines = PartitionSet() }
         lastClaim = claim
@@ -217,8 +225,9 @@ package struct PartitionWorker: Sendable {
 
     /// Pauses acquires, because a grant under an older assignment has changed the target.
     ///
-    /// Workers that followed each such change at once would cause the next one with their own acquires and cancels,
-    /// without end. The pause grows until the requests in flight have ended, and all workers see the same target.
+    /// If all workers acted on each such change at once, their own acquires and cancels would change the targets again,
+    /// and the group would never settle. So the pause grows until the requests in flight have ended, and all workers
+    /// see the same assignment.
     private mutating func pauseAcquires(now: MonotonicTime) {
         pauseCount = now - acquiresResumeAt > Self.shiftBackoff.longest ? 1 : pauseCount + 1
         acquiresResumeAt = now + Self.shiftBackoff.delay(afterFailures: pauseCount, &random)
@@ -240,8 +249,9 @@ package struct PartitionWorker: Sendable {
 
     /// Records that the work has failed, outside of a stop or a loss. Returns the pause before the next attempt.
     ///
-    /// After several failures in a row, the worker declines the partition. That is only advice: it still acquires what
-    /// the assignment lists, so a group in which all work has failed resumes by itself.
+    /// After several failures in a row, the worker declines the partition. A decline is only advice to the cluster: the
+    /// worker still acquires every partition that its assignment lists. So a group resumes by itself even if the work
+    /// has failed on all workers.
     @discardableResult
     package mutating func handleFailure(of partition: Int, now: MonotonicTime) -> Nanoseconds {
         let duration = partitions[partition].runningTime(at: now)
@@ -276,7 +286,8 @@ package struct PartitionWorker: Sendable {
     package mutating func handleFailedRequest(
         _ code: ErrorCode, _ errorClass: ErrorClass, acquiring role: GroupLeaseName.Role?
     ) -> Bool {
-        // One partition that is used as a service would otherwise end every worker in turn.
+        // Retry if the lease of a partition has the wrong capacity, as when a service uses the same name. If the worker
+        // stopped, the partition would move to the next worker, and stop every worker in turn.
         if case .partition? = role, code == .capacityMismatch { return false }
         guard errorClass.endsStandby(wasAccepted: lastClaim != nil) else { return false }
         stop()
@@ -301,7 +312,8 @@ package struct PartitionWorker: Sendable {
         var actions: [Action] = []
         deadline = .never
         if isStopping {
-            // The others learn of the departure first, so that they wait in the queues when the partitions are released.
+            // Deregister before giving up the partitions. The other workers then learn of the departure first, and
+            // already wait in the queues when the partitions are released.
             if registering.cancel() { actions.append(.deregister) }
             if reading.cancel() { actions.append(.cancelRead) }
         } else {
@@ -319,7 +331,8 @@ package struct PartitionWorker: Sendable {
         return actions
     }
 
-    /// Tells the group that this worker lives, and what it declines.
+    /// Appends the actions that report to the group: a renewal that answers a roll call, and an update of the declined
+    /// partitions.
     private mutating func appendReports(to actions: inout [Action], now: MonotonicTime) {
         if isRenewalDue { actions.append(.renew) }
         isRenewalDue = false

@@ -8,12 +8,12 @@ extension SnapshotDownload {
         adopt(core.clusterID)
         guard !isFinished, request == nil, now >= nextRequestAt else { return }
         do throws(SubmissionError) { request = try submitRequest(to: &core, now: now) } catch {
-            // The core may have room for a request later.
+            // Try again after a delay, because the core may have room for a request by then.
             nextRequestAt = now + options.retryDelay
         }
     }
 
-    /// The download belongs to the first known cluster.
+    /// Binds the download to the first cluster that the client knows. Later calls have no effect.
     private mutating func adopt(_ known: ClusterID) {
         if cluster == .uninitialized { cluster = known }
     }
@@ -21,7 +21,8 @@ extension SnapshotDownload {
     private func submitRequest(
         to core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        // The client has moved to another cluster. Any answer makes `handleCompletion` report that.
+        // If the client has moved to another cluster, send a harmless request. When it completes, `handleCompletion`
+        // notices the move and fails the download.
         guard core.clusterID == cluster else { return try core.getMembers(timeout: options.timeout, now: now) }
         switch stage {
         case .index: return try core.getReadIndex(timeout: options.timeout, now: now)
@@ -39,7 +40,7 @@ extension SnapshotDownload {
         }
     }
 
-    /// Handles the completion of a request. Requests of others are ignored.
+    /// Handles the completion of a request. Requests that this download did not send are ignored.
     package mutating func handleCompletion(
         of handle: RequestHandle, _ result: RequestResult, _ core: borrowing ClientCore, now: MonotonicTime
     ) -> [Event] {
@@ -74,7 +75,8 @@ extension SnapshotDownload {
                 events.append(.complete)
             }
         case (_, .notDone(let reason)): return handleFailure(reason, now: now)
-        // A read is never unknown, and no answer belongs to another request.
+        // Only an unknown outcome or an answer of the wrong kind remains. Neither should happen for a read, so treat it
+        // as a failed request.
         default: return retry(.notDone(.abandoned), now: now)
         }
         return events
@@ -102,8 +104,9 @@ extension SnapshotDownload {
         return [.failed(failure)]
     }
 
-    /// Orders the servers: followers first, beginning at a different one for each index; then the leader; then
-    /// learners; and last the nodes that do not count.
+    /// Chooses the order in which nodes are asked for the snapshot: followers, then the leader, then learners. Nodes
+    /// that are reported as unhealthy move to the end. The commit index selects the first follower, so that downloads
+    /// are spread over the followers.
     private mutating func chooseServers(from list: MemberList, leader: NodeID?) {
         let candidates = list.members.filter { options.node == nil || $0.node == options.node }
         func servers(where isWanted: (MemberList.Item) -> Bool) -> [Server] {
@@ -125,10 +128,10 @@ extension SnapshotDownload {
     ) -> SnapshotDownloadError? {
         var minimum = minimumIndex ?? .zero
         #if PLANTED_BUGS
-        // Otherwise this check would hide the planted bug of the node.
+        // Turn off the check below, because it would hide the bug that is planted in the node.
         if planted(.saveFromStaleSnapshot) { minimum = .zero }
         #endif
-        // A correct node never offers an older one.
+        // A correct node never offers a snapshot that is older than the requested index.
         guard found.index >= minimum else { return .damaged(servers[serverIndex].node) }
         if found != reference {
             restartCount += 1
@@ -144,8 +147,8 @@ extension SnapshotDownload {
         switch (stage, reason) {
         case (_, .shutDown): return fail(.notDone(reason))
         case (.chunk, .refused(let refusal)) where refusal.code == .backupInterrupted:
-            // The node has replaced its snapshot, or has restarted. The bytes are useful only if the next one is
-            // identical.
+            // The node has replaced its snapshot, or has restarted, so ask it for a snapshot again. The bytes
+            // downloaded so far are kept only if the node offers the identical snapshot.
             stage = .begin
             nextRequestAt = now + options.retryDelay
             return failIfStalled(.notDone(reason), now: now)
@@ -154,12 +157,13 @@ extension SnapshotDownload {
             waitingSince = since
             (lastProgressAt, nextRequestAt) = (now, now)
             guard now - since >= options.creationTimeout else { return [] }
-            // Another node may be faster.
+            // This node has taken too long to create the snapshot. Ask the next node, which may be faster.
             let slowNode = servers[serverIndex].node
             removeServer()
             return servers.isEmpty ? fail(.creationTimedOut(slowNode)) : []
         case (.begin, .refused(let refusal)) where !refusal.isTransient: return skipServer(reason, now: now)
-        // A follower may not have a new rule yet.
+        // This node has declined the request, but another node may allow it: a follower may not have applied a new
+        // access rule yet.
         case (.begin, .declined), (.chunk, .declined): return skipServer(reason, now: now)
         case (.index, .refused(let refusal)) where !refusal.isTransient,
             (.members, .refused(let refusal)) where !refusal.isTransient:
@@ -175,7 +179,8 @@ extension SnapshotDownload {
         return servers.isEmpty ? fail(.notDone(reason)) : []
     }
 
-    /// If only one node may serve, its silence is reported differently from a missing leader.
+    /// Converts the failure of a request to the error of the download. If the options name one node and that node is
+    /// silent, the error is `unresponsive`, so that the user can tell this from a cluster without a leader.
     private func downloadError(for reason: NotDone) -> SnapshotDownloadError {
         guard stage == .begin || stage == .chunk, let node = options.node else { return .notDone(reason) }
         switch reason {
@@ -212,9 +217,10 @@ extension SnapshotDownload {
     }
 
     private mutating func failIfStalled(_ failure: SnapshotDownloadError, now: MonotonicTime) -> [Event] {
-        // Each server gets its timeout: all but the last one may be down.
+        // Allow at least one request timeout for each server, because all servers but the last may be down.
         let each = options.timeout * Int64(servers.count)
-        // If only one node may serve and it does not begin, waiting for one request is enough.
+        // If the options name one node and that node does not begin the download, give up after the time of one
+        // request.
         let isRefused = stage == .begin && options.node != nil
         let limit = isRefused ? options.timeout - options.retryDelay : max(options.stallTimeout, each)
         return now - lastProgressAt >= limit ? fail(failure) : []

@@ -104,9 +104,11 @@ package struct SnapshotDownloadOptions: Sendable, Hashable {
     /// The download fails after this time without progress. A node that reports that it is creating the snapshot counts
     /// as progress. If only one node may serve, it must begin within the timeout of one request.
     package var stallTimeout: Nanoseconds
-    /// How long a node may take to create a snapshot while it makes progress. Without progress, it gets ``timeout``.
+    /// How long a node may take to create a snapshot, as long as it keeps answering that the creation is in progress. A
+    /// node that does not answer gets only ``timeout``.
     package var creationTimeout: Nanoseconds
-    /// How often the download may start again because the snapshot was replaced.
+    /// How often the download may begin with a new snapshot, including the first time. It begins again whenever the
+    /// snapshot is replaced.
     static let maxRestarts = 16
     package var retryDelay = Nanoseconds.milliseconds(200)
     /// How long a server that has become silent is retried before another one is asked.
@@ -128,7 +130,8 @@ package struct SnapshotDownloadOptions: Sendable, Hashable {
 
 /// Why a snapshot could not be downloaded.
 package enum SnapshotDownloadError: Hashable, Sendable, Error {
-    /// The last request was not done, and earlier ones were not either.
+    /// A request was not done, for this reason. Either a retry cannot help, or the retries have made no progress in
+    /// time.
     case notDone(NotDone)
     /// The only node that may serve does not answer, while others do.
     case unresponsive(NodeID)
@@ -138,7 +141,8 @@ package enum SnapshotDownloadError: Hashable, Sendable, Error {
     case creationTimedOut(NodeID)
     /// The snapshot was replaced too often during the download.
     case tooManyRestarts(NodeID)
-    /// The snapshots of all servers were unreadable. The node is the last one.
+    /// The snapshots of all servers were unreadable, and this node was asked last. Or this node has offered a snapshot
+    /// that is older than requested.
     case damaged(NodeID)
     /// The client has moved to another cluster.
     case clusterChanged(from: ClusterID, to: ClusterID)

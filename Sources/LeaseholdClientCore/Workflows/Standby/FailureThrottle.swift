@@ -1,7 +1,9 @@
 package import LeaseholdBase
 
-/// Decides which failures of a client that keeps trying are logged: the first one, another code at most every ten
-/// seconds, and a lasting one every minute.
+/// Limits how often a client that keeps retrying logs its failures.
+///
+/// The first failure is always logged. A later failure is logged if ten seconds have passed since the last logged one,
+/// or a minute if both have the same error code.
 package struct FailureThrottle: Sendable {
     private var last: (code: ErrorCode, time: MonotonicTime)?
 

@@ -1,6 +1,7 @@
 package import LeaseholdBase
 
-/// Delays between acquires of a client that always wants a lease: a candidate, or a member of a service.
+/// Computes the delays between the acquires of a client that always wants a lease, such as a candidate or a member of a
+/// service.
 ///
 /// Such a client tries again after every loss and every failure (trap 61). The delays are random (trap 57), and grow
 /// until an acquire succeeds.
@@ -30,7 +31,8 @@ package struct RetryPacer: Sendable {
     /// Records that the lease was granted.
     package mutating func recordSuccess() { failures = 0 }
 
-    /// Returns the delay before the next acquire, in addition to the one that the cluster asked for.
+    /// Counts a failure, and returns the delay before the next acquire: `minimum` plus a random backoff.
+    /// - Parameter minimum: The delay that the cluster has asked for.
     package mutating func nextDelay(atLeast minimum: Nanoseconds = .zero) -> Nanoseconds {
         failures += 1
         return minimum + backoff.delay(afterFailures: failures, &random)

@@ -1,17 +1,21 @@
 package import LeaseModel
 package import LeaseholdBase
 
-/// Decides whether a call with a wait acquires again after an error, and when. So a wait covers outages and full quotas.
+/// Decides whether and when a call that waits for a lease repeats its acquire after an error. These retries let the
+/// wait continue through outages and full quotas.
 ///
-/// The last acquire is sent when the wait ends. It does not queue, so that its error names the holder.
+/// The last acquire is sent when the wait ends. That acquire does not queue, so if the lease is held, its error names
+/// the holder.
 package struct Standby: Sendable {
-    /// Random pauses, so that clients do not return together (trap 57).
+    /// The backoff between acquires. It is random, so that clients that failed together do not retry together (trap
+    /// 57).
     package static var backoff: Backoff { Backoff(shortest: .milliseconds(100), longest: .seconds(2)) }
 
     /// The next acquire.
     package struct Retry: Hashable, Sendable {
         package let time: MonotonicTime
-        /// Whether to log the error. A held lease is normal.
+        /// Whether to log the error. An ordinary end of the time in the queue, as when the lease is held, is never
+        /// logged.
         package let isReported: Bool
     }
 
@@ -27,9 +31,10 @@ package struct Standby: Sendable {
 
     /// Starts the wait.
     /// - Parameters:
-    ///   - wait: How long it lasts.
-    ///   - queuesAgain: Whether it continues after the class `ended`. Pass false if a disruption budget names a member:
-    ///     that claim never returns. The core itself queues an expired claim again.
+    ///   - wait: How long the call waits for the lease.
+    ///   - queuesAgain: Whether to acquire again after an error of the class `ended`. Pass false if a disruption budget
+    ///     names a member, because that member's claim never returns once it has ended. This setting does not affect a
+    ///     queued claim that expires: the core queues that claim again by itself.
     ///   - seed: A random number.
     package init(_ wait: Wait, queuesAgain: Bool, seed: UInt64, now: MonotonicTime) {
         (deadline, isWaiting, self.queuesAgain) = (wait.deadline(from: now), wait != .none, queuesAgain)
@@ -42,8 +47,10 @@ package struct Standby: Sendable {
         return Wait(until: deadline, now: now)
     }
 
-    /// The timeout of the next acquire, so that a short wait is short in an outage too: the time that is left, but at
-    /// least a second and a tenth of the limit.
+    /// Returns the timeout of the next acquire.
+    ///
+    /// For a limited wait, the timeout is the rest of the wait, so that a short wait also ends soon during an outage.
+    /// It is raised to one second or to a tenth of `limit`, whichever is longer, but it never exceeds `limit`.
     /// - Parameter limit: The timeout of other requests.
     package func timeout(limit: Nanoseconds, now: MonotonicTime) -> Nanoseconds {
         guard isWaiting, deadline != .never else { return limit }
@@ -59,7 +66,8 @@ package struct Standby: Sendable {
         // An acquire with a wait gets these errors only when its time in the queue is over.
         let hasLeftQueue = errorClass == .ended || code == .held || code == .budgetExceeded
         guard queuesAgain || errorClass != .ended else { return nil }
-        // A refusal that arrives after the deadline must not hide the holder either.
+        // After the deadline, the call fails, with one exception. If an acquire with a wait was refused for a reason
+        // such as a full quota, send one last acquire without a wait, so that the final error can name the holder.
         guard now < deadline || (hasWaitingAcquire && errorClass == .busy && !hasLeftQueue) else { return nil }
         hasWaitingAcquire = false
         let isReported = !hasLeftQueue && reports.allow(code, now: now)
@@ -68,7 +76,8 @@ package struct Standby: Sendable {
 }
 
 extension Wait {
-    /// The rest of a wait. After the deadline, a lease that is free is still acquired.
+    /// Creates the wait that remains until a deadline. After the deadline this is `none`, which still acquires a free
+    /// lease.
     init(until deadline: MonotonicTime, now: MonotonicTime) {
         self = deadline == .never ? .forever : now < deadline ? .upTo(deadline - now) : .none
     }

@@ -2,12 +2,12 @@ package import LeaseholdBase
 
 /// When a command must end, for example if its lease is not renewed.
 package struct CommandDeadlines: Hashable, Sendable {
-    /// When it gets TERM.
+    /// When the command gets TERM.
     package let terminateAt: MonotonicTime
-    /// When it gets KILL.
+    /// When the command gets KILL.
     package let killAt: MonotonicTime
 
-    /// Joins the fields.
+    /// Creates deadlines from the two times.
     package init(terminateAt: MonotonicTime, killAt: MonotonicTime) {
         self.terminateAt = terminateAt
         self.killAt = killAt
@@ -28,8 +28,8 @@ package struct CommandDeadlines: Hashable, Sendable {
     /// Deadlines that never pass.
     package static var never: CommandDeadlines { CommandDeadlines(terminateAt: .never, killAt: .never) }
 
-    /// The default time between TERM and KILL: a quarter of the TTL, at most 10 s. The rest is for renewals, which
-    /// start after a third of the TTL.
+    /// The default time between TERM and KILL: a quarter of the TTL, at most 10 s. That leaves time to retry a renewal,
+    /// which is first sent after a third of the TTL.
     package static func defaultGrace(ttl: Nanoseconds) -> Nanoseconds { min(ttl / 4, .seconds(10)) }
     /// The longest time between TERM and KILL. A longer one would leave no time to retry a renewal.
     package static func maxGrace(ttl: Nanoseconds) -> Nanoseconds { ttl / 2 }

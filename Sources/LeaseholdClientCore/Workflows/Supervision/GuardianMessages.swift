@@ -8,7 +8,7 @@ package enum RunnerMessage: Hashable, Sendable {
     case leaseEnds(by: MonotonicTime)
     /// Forward this signal to the command.
     case signal(number: Int32)
-    /// The runner was stopped and continues, so the command may too.
+    /// The runner was suspended by job control and runs again, so the guardian resumes the command too.
     case resume
     /// End the command at these times, although the lease is renewed.
     case stop(CommandDeadlines)
@@ -44,20 +44,22 @@ package enum RunnerMessage: Hashable, Sendable {
 
 /// A message from the guardian to its runner.
 package enum GuardianMessage: Hashable, Sendable {
-    /// The command has this process ID. Its program is executed only after this message was sent.
+    /// The command's process was created with this ID. The process executes its program only after this message was
+    /// sent.
     case started(Int32)
     /// The command could not be executed.
     case executionFailed(errno: Int32)
-    /// The command was stopped at the terminal, and the runner must stop too.
+    /// The command was suspended at the terminal, as with Ctrl-Z. The runner must suspend itself too.
     case stopped
     /// The terminal has asked the command to end, as with Ctrl-C. Such a signal does not reach the runner.
     case interrupted
-    /// The command itself has ended, in the foreground of the terminal or not. Its descendants may still run.
+    /// The command's own process has ended, but its descendants may still run. `inForeground` says whether the command
+    /// was in the foreground of the terminal.
     case commandEnded(inForeground: Bool)
     /// The command and all of its descendants have ended. The status is the command's own.
     case ended(ExitStatus, GuardianState.Cause)
 
-    /// The message.
+    /// The encoded message.
     package var bytes: [UInt8] {
         switch self {
         case .started(let id): encode(1, UInt64(id))

@@ -20,7 +20,8 @@ package struct GuardianState: Hashable, Sendable {
 
     /// Why the processes are ended.
     package enum Cause: UInt8, Hashable, Sendable {
-        /// The command ended by itself. Its status counts, whatever then ends the processes that it left behind.
+        /// The command ended by itself. Its own status is the result of the run, even if the guardian later has to end
+        /// processes that the command left behind.
         case finished
         /// The lease was not renewed in time, or has ended.
         case lease
@@ -39,18 +40,19 @@ package struct GuardianState: Hashable, Sendable {
         case killing(since: MonotonicTime, next: MonotonicTime, pause: Nanoseconds)
     }
 
-    /// The first cause. Later events do not change it.
+    /// Why the processes are ended, or nil while there is no reason to end them. Only the first cause is kept.
     package private(set) var cause: Cause?
-    /// What has ended the wait for the processes that outlasted their command. Nil unless it has ended early.
+    /// After the command has exited, the guardian waits for the processes that it left behind. This is the event that
+    /// cut that wait short, or nil if no event did.
     package private(set) var causeOfShortWait: Cause?
-    /// The regular end of that wait.
+    /// When the wait for the processes that the command left behind ends, unless an event cuts it short.
     private var endOfWait = MonotonicTime.never
-    /// Whether the runner no longer needs the guardian. Until then it stays, also after the command, to release the
-    /// leases if the runner dies.
+    /// Whether the runner no longer needs the guardian. Until then, the guardian keeps running even after the command
+    /// has ended, so that it can release the leases if the runner dies.
     package private(set) var isDismissed = false
     private var deadlines: CommandDeadlines
     private var stop = CommandDeadlines.never
-    /// Whether the end is final, so that a renewal no longer postpones it.
+    /// Whether the runner has announced the end of the lease. Renewals no longer postpone the deadlines after that.
     private var isFinal = false
     /// Whether a signal has asked the command to end.
     private var isInterrupted = false
@@ -61,12 +63,14 @@ package struct GuardianState: Hashable, Sendable {
 
     /// How long killed processes may take to end before they are reported.
     private static var reportDelay: Nanoseconds { .seconds(5) }
-    /// The pause between two rounds of KILL. New processes may have started during the last round.
+    /// The shortest and the longest pause between two rounds of KILL. KILL is repeated because new processes may have
+    /// started during the previous round.
     private static var pauseRange: ClosedRange<Nanoseconds> { .milliseconds(1)...(.milliseconds(100)) }
 
     /// Starts with the deadlines of the granted lease.
     /// - Parameters:
-    ///   - grace: How long processes may outlast the command before they get TERM, and then before they get KILL.
+    ///   - grace: How long processes that the command leaves behind may run before they get TERM. They get KILL after
+    ///     the same time again.
     ///   - sendsTerminateFirst: Whether to send TERM at all when the lease ends.
     package init(_ deadlines: CommandDeadlines, grace: Nanoseconds, sendsTerminateFirst: Bool) {
         self.deadlines = deadlines
@@ -85,7 +89,8 @@ package struct GuardianState: Hashable, Sendable {
         }
     }
 
-    /// The lease was renewed. That does not save a command that got TERM, which may have aborted its work.
+    /// Moves the deadlines after a renewal. A command that has already got TERM is still ended, because it may have
+    /// aborted its work.
     package mutating func leaseRenewed(_ deadlines: CommandDeadlines) {
         #if PLANTED_BUGS
         if planted(.graceAfterDeadline) {
@@ -102,20 +107,22 @@ package struct GuardianState: Hashable, Sendable {
         beginEndOfLease()
     }
 
-    /// The command must stop, although the lease is renewed. It always gets TERM first. The earliest request applies.
+    /// Schedules a stop of the command while the lease is still renewed. The command always gets TERM first. Of several
+    /// requests, the one with the earliest TERM applies.
     package mutating func requestStop(_ stop: CommandDeadlines) {
         if stop.terminateAt < self.stop.terminateAt { self.stop = stop }
     }
 
-    /// The command itself has ended. Processes that it started get the grace period to finish: bash does not wait for
-    /// `>(gzip > file)`, and TERM would cut that file off.
+    /// Records that the command's own process has ended. Processes that it started get the grace period to finish. For
+    /// example, bash does not wait for `>(gzip > file)`, and an immediate TERM would truncate that file.
     package mutating func commandExited(now: MonotonicTime) {
         if cause == nil { cause = .finished }
         endOfWait = min(endOfWait, now + grace)
         stopRemainingProcesses(at: isInterrupted ? now : endOfWait)
     }
 
-    /// A signal has asked the command to end. Processes that outlast it get no time to finish.
+    /// Records that a signal has asked the command to end. Processes that the command leaves behind then get TERM
+    /// without waiting for the grace period.
     package mutating func commandInterrupted(now: MonotonicTime) {
         isInterrupted = true
         if cause == .finished { stopRemainingProcesses(at: now) }
@@ -125,7 +132,8 @@ package struct GuardianState: Hashable, Sendable {
         requestStop(CommandDeadlines(terminateAt: time, killAt: time + grace))
     }
 
-    /// The runner is gone, so nobody renews the lease or reports the command's status.
+    /// Records that the runner is gone. All processes are killed at once, because nothing renews the lease or reports
+    /// the command's status any more.
     package mutating func runnerExited(now: MonotonicTime) {
         if cause == nil { cause = .runner }
         if cause == .finished, phase == .running { causeOfShortWait = .runner }
@@ -137,7 +145,8 @@ package struct GuardianState: Hashable, Sendable {
         guard phase == .running else { return }
         if cause == nil { cause = .lease }
         if cause == .finished { causeOfShortWait = .lease }
-        // A revoked lease can last for hours, but processes that have outlasted their command must not.
+        // If the command has already exited, keep the earlier deadline of the processes that it left behind. A revoked
+        // lease can last for hours, and those processes must not run for that long.
         let end = cause == .finished ? min(deadlines.killAt, stop.killAt) : deadlines.killAt
         phase = sendsTerminateFirst ? .terminateDue(by: end) : .terminated(by: end)
     }

@@ -16,19 +16,21 @@ package struct RunnerState: Sendable {
         /// The command could not be executed.
         case executionFailed(errno: Int32)
 
-        /// Whether the command's record is saved. After any other end, its file may be incomplete.
+        /// Whether the runner saves the command's record, which it does only after exit status 0. After any other end,
+        /// the record's file may be incomplete.
         package var savesRecord: Bool { self == .ended(.exited(0)) || self == .stopped(.exited(0)) }
     }
 
     /// Set once all processes of the command are gone.
     package private(set) var outcome: Outcome?
-    /// Whether the guardian exited too early.
+    /// Whether the guardian exited before it had reported the end of the command.
     package private(set) var hasLostGuardian = false
     /// Whether the command itself has ended, so that it can no longer react to a signal.
     package private(set) var hasCommandEnded = false
     /// The command's process ID, once the guardian has reported it.
     package private(set) var commandID: Int32?
-    /// Why no renewal had arrived when the command's time was over. Later renewals do not change it.
+    /// Why the lease had not been renewed when the command's TERM deadline passed. It is set once, and later renewals
+    /// do not change it.
     package private(set) var lateRenewal: (reason: LossReason, failure: EndpointFailure?)?
     private var previousFailure: EndpointFailure?
     /// For each lease, until when it is held.
@@ -72,18 +74,22 @@ package struct RunnerState: Sendable {
         killAt + (heldUntil - killAt) / 2
     }
 
-    /// How long the guardian may take to kill everything at once, or to report that the command had already ended.
+    /// How long the runner waits after a sudden loss before it kills everything itself. In this time, the guardian can
+    /// kill the processes, or report that the command had already ended.
     private static var suddenLossDelay: Nanoseconds { .milliseconds(50) }
 
     /// How late the guardian may be with a requested stop. The leases are still held, so there is no hurry.
     private static var stopDelay: Nanoseconds { .seconds(1) }
 
-    /// The deadlines since the last renewal.
+    /// The command's deadlines, which follow from the lease that ends first.
     package var deadlines: CommandDeadlines { CommandDeadlines(heldUntil: heldUntil, ttl: ttl, grace: grace) }
 
-    /// Records a turn of the client, before its changes of leases. The guardian ends a command before the client loses
-    /// the lease, so the client cannot name the reason.
-    /// - Parameter dueAt: When the client had asked for this turn.
+    /// Records a turn of the client, and sets ``lateRenewal`` if the command's TERM deadline has passed. Call this
+    /// before handling the lease changes of that turn.
+    ///
+    /// The guardian ends the command before the client counts the lease as lost. At that time, the client has no reason
+    /// for a loss yet, so the runner determines the reason here.
+    /// - Parameter dueAt: When the turn was due. A turn that comes much later shows that the process was paused.
     package mutating func recordTurn(dueAt: MonotonicTime, failure: EndpointFailure?, now: MonotonicTime) {
         defer { previousFailure = failure }
         guard lateRenewal == nil, now >= deadlines.terminateAt else { return }
@@ -108,14 +114,14 @@ package struct RunnerState: Sendable {
             loss = loss ?? (reason, lease)
             return .leaseEnds(by: deadlines.killAt)
         case .lost(let reason):
-            // Another client may already hold the lease.
+            // End the command at once, because another client may already hold the lease.
             loss = loss ?? (reason, lease)
             lossDeadline = now + Self.suddenLossDelay
             return .leaseEnds(by: .zero)
         }
     }
 
-    /// The command must stop at a time, while its leases are renewed. Returns the message for the guardian.
+    /// Schedules a stop of the command while its leases are still renewed. Returns the message for the guardian.
     package mutating func requestStop(at time: MonotonicTime, grace: Nanoseconds) -> RunnerMessage {
         stopDeadline = min(stopDeadline, time + grace + Self.stopDelay)
         return .stop(CommandDeadlines(terminateAt: time, killAt: time + grace))
@@ -143,7 +149,7 @@ package struct RunnerState: Sendable {
             hasEndedInForeground = inForeground
         case .ended(let status, .finished): finish(.ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
-        // The guardian reports a started command before its end.
+        // Without a process ID, the command never started: the guardian always sends `started` before `ended`.
         case .ended(_, .lease) where commandID == nil: finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))
         case .ended(_, .lease), .ended(_, .runner): finish(.leaseLost(loss?.reason))
         }
@@ -157,8 +163,8 @@ package struct RunnerState: Sendable {
         if outcome == nil { hasLostGuardian = true }
     }
 
-    /// Whether the runner must kill all of its descendants now, and repeat that until none is left: the guardian is
-    /// gone, or has missed its deadline because it is stopped.
+    /// Whether the runner must kill all of its descendants now, and repeat that until none is left. This is the case if
+    /// the guardian is gone, or has missed its deadline, for example because it is suspended.
     package mutating func mustKillAll(now: MonotonicTime) -> Bool {
         guard outcome == nil else { return false }
         if missedDeadline == nil, now >= killDeadline { missedDeadline = killDeadline }
@@ -168,16 +174,18 @@ package struct RunnerState: Sendable {
     /// Whether the runner has taken over from the guardian.
     package var isKilling: Bool { hasLostGuardian || missedDeadline != nil }
 
-    /// The process groups to kill where the runner cannot list its descendants.
+    /// Returns the process groups of the command and the guardian, so that the runner can kill them even if it cannot
+    /// list its descendants.
     ///
-    /// Returns them once. The wait for hidden processes has no limit, and other processes may get these IDs meanwhile.
+    /// The groups are returned only once. The runner may wait without limit for processes that it cannot see, and
+    /// unrelated processes may reuse these IDs in that time.
     package mutating func takeGroupsToKill(guardian: Int32) -> [Int32] {
         guard isKilling, !hasKilledGroups else { return [] }
         hasKilledGroups = true
         return [commandID, hasLostGuardian ? nil : guardian].compactMap { $0 }
     }
 
-    /// The command is no longer wanted, and no guardian was started for it.
+    /// Ends the run before a guardian was started, because the lease is ending or the command is no longer wanted.
     package mutating func cancelStart() { finish(.leaseLostBeforeStart(loss?.reason ?? .cancelled)) }
 
     /// A child process has ended.

@@ -2,24 +2,27 @@ package import LeaseholdBase
 
 /// Decides how long cleanup waits for the cluster: the release after a cancelled call, a drain, and a stop.
 ///
-/// Cleanup must not delay a shutdown, because claims expire without it. A shutdown has several steps, and they share one
-/// limit: after a wait has timed out, the others are short until the cluster answers again.
+/// Cleanup must not delay a shutdown, because claims expire even without it. A shutdown has several steps, which should
+/// not each wait for the full limit. So after one wait has timed out, later waits are short until the cluster answers
+/// again.
 package struct CleanupTimer: Sendable {
     /// How long a wait lasts without an answer.
     package static let limit = Nanoseconds.seconds(1)
-    /// How long it lasts after another has timed out. The cluster may have returned since.
+    /// How long a wait lasts after another wait has timed out. It is not zero, because the cluster may have returned
+    /// since.
     package static let shortLimit = Nanoseconds.milliseconds(100)
-    /// A timeout says nothing about waits that begin this much later.
+    /// How long waits stay short after a timeout. After this time, the timeout says nothing about the cluster any more.
     private static let timeoutValidity = Nanoseconds.seconds(10)
 
     /// Waits that begin before this time are short.
     private var shortUntil = MonotonicTime.zero
-    /// No wait ends before this time. A client with many leases needs more than the limit to release them all.
+    /// No wait ends before this time. Each answered command moves it forward, because a client with many leases needs
+    /// longer than ``limit`` to release them all.
     private var extendedUntil = MonotonicTime.zero
 
     package init() {}
 
-    /// Returns when a wait ends, unless the cluster answers before. An earlier wait never ends later.
+    /// Returns when a wait that began at `start` times out. A wait that began earlier never times out later.
     package func end(ofWaitSince start: MonotonicTime) -> MonotonicTime {
         max(start + (start < shortUntil ? Self.shortLimit : Self.limit), extendedUntil)
     }
@@ -27,10 +30,11 @@ package struct CleanupTimer: Sendable {
     /// Records that a wait has ended without an answer.
     package mutating func recordTimeout(now: MonotonicTime) { shortUntil = now + Self.timeoutValidity }
 
-    /// Records that the cluster has renewed a lease, and so answers again.
+    /// Records that the cluster has renewed a lease. The cluster answers again, so waits get the full limit again.
     package mutating func recordRenewal() { shortUntil = .zero }
 
-    /// Records the result of any request. Only commands count: a node without a leader still answers some reads.
+    /// Records the result of a request. An answered command restores the full limit and extends all waits. Reads are
+    /// ignored, because a node without a leader still answers some of them.
     package mutating func recordResult(_ result: RequestResult, now: MonotonicTime) {
         switch result {
         case .done(.acquired), .done(.outcome): (shortUntil, extendedUntil) = (.zero, now + Self.limit)

@@ -1,26 +1,27 @@
 package import LeaseholdBase
 
-/// The wait for a write that records finished work: the success of a job, or the record of a command.
+/// Times the wait for a write that records finished work: the success of a job, or the record of a command.
 ///
-/// If that write fails, the next holder repeats the work. So the client retries it for as long as the lease is valid, while
-/// a plain release has only the timeout of a request. It is one request, which keeps its ID and its backoff.
+/// If that write fails, the next holder repeats the work. So the client retries the write for as long as the lease is
+/// valid, whereas a plain release gets only the timeout of a request. All attempts belong to one request, which keeps
+/// its ID and its backoff.
 package struct FinalWrite: Sendable {
     package enum Action: Hashable, Sendable {
-        /// Say that the work is done, but not recorded yet.
+        /// Warn the user that the work is done, but not recorded yet.
         case warn
         /// Stop waiting, because the process was asked to stop.
         case giveUp
     }
 
-    /// The validity of a lease extends the timeout to this time at most.
+    /// The longest timeout that a write gets because its lease is still valid.
     package static let maxTimeout = Nanoseconds.seconds(300)
-    /// After this time, the user learns of the wait. An ordinary failover is shorter.
+    /// How long the write may take before the user is warned. An ordinary failover takes less time.
     package static let warningDelay = Nanoseconds.seconds(5)
 
     private var warningTime: MonotonicTime
     private var end = MonotonicTime.never
 
-    /// Returns the timeout of the write.
+    /// Returns the timeout of the write: the time for which the lease is still held, up to ``maxTimeout``.
     /// - Parameter usual: The timeout of a plain release. The result is never shorter.
     package static func timeout(atLeast usual: Nanoseconds, heldUntil: MonotonicTime, now: MonotonicTime) -> Nanoseconds
     {
@@ -30,7 +31,7 @@ package struct FinalWrite: Sendable {
     /// Begins the wait.
     package init(now: MonotonicTime) { warningTime = now + Self.warningDelay }
 
-    /// Records a request to stop. The write then gets only the time of any other cleanup.
+    /// Records that the process was asked to stop. From now on, the write gets only as much time as any other cleanup.
     package mutating func stop(now: MonotonicTime) { end = min(end, now + CleanupTimer.limit) }
 
     /// When ``nextAction(now:)`` is due.

@@ -45,7 +45,7 @@ extension TenureRegistry {
         package let wasAwaited: Bool
     }
 
-    /// Releases a tenure for a caller that waits for the answer. Call ``TenureValidity/finish(_:isReleased:)`` before.
+    /// Releases a tenure for a caller that waits for the answer. Call ``TenureValidity/finish(_:isReleased:)`` first.
     /// - Parameter timeout: A release that records a success may take longer: see ``FinalWrite``.
     package mutating func release(
         _ tenure: Tenure, timeout: Nanoseconds?, _ core: inout ClientCore, now: MonotonicTime
@@ -59,7 +59,7 @@ extension TenureRegistry {
         releases[slot]?.waiting = .callerGone
     }
 
-    /// Releases a tenure without a waiting caller. Call ``TenureValidity/finish(_:isReleased:)`` before.
+    /// Releases a tenure without a waiting caller. Call ``TenureValidity/finish(_:isReleased:)`` first.
     ///
     /// While the client drains or stops, a release that exceeds the limit on requests is queued: the client may hold
     /// more leases than it can release at once.
@@ -81,7 +81,7 @@ extension TenureRegistry {
         }
     }
 
-    /// Releases a lease that was lost here, because the cluster may still count it as held.
+    /// Releases a lease that this client counts as lost, because the cluster may still count it as held.
     ///
     /// Nobody waits for the answer, and a failure is not reported: the lease expires in any case.
     package mutating func releaseLost(_ tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
@@ -104,7 +104,8 @@ extension TenureRegistry {
         do throws(SubmissionError) {
             request = try Self.submitRelease(of: tenure, timeout: timeout, &core, now: now)
         } catch {
-            // Nobody uses the lease any more. It must not be renewed, so that others get it soon.
+            // The release could not be submitted. Stop renewing the unused lease, so that it expires and other clients
+            // get it soon.
             core.limitRenewal(of: tenure.lease, until: now, now: now)
             throw error
         }
@@ -125,8 +126,9 @@ extension TenureRegistry {
         if let request = try core.release(tenure.lease, hasSucceeded: hasSucceeded, timeout: timeout, now: now) {
             return request
         }
-        // The core has lost the lease, but the cluster may still count the claim as held. Another cluster would not
-        // know the claim, or would use its ID for a different one.
+        // The core has lost the lease, but the cluster may still count the claim as held, so release the claim by its
+        // ID. Do that only in the cluster that granted it. Another cluster would not know the claim, or would use its
+        // ID for a different claim.
         guard core.clusterID == tenure.details.clusterID || tenure.details.clusterID == .uninitialized else {
             throw .invalid(.ended(.restored))
         }

@@ -1,9 +1,10 @@
 package import LeaseholdBase
 
-/// The end of a client.
+/// The steps by which a client stops.
 extension TenureRegistry {
-    /// Stops all acquires. Returns what happens to each tenure: the driver cancels its work, or finishes and releases
-    /// it. Dropped and hung leases are left to expire, because their work may still run.
+    /// Begins to stop the client: stops all acquires, and asks the work under each tenure to stop.
+    /// - Returns: What the driver does with each tenure, such as cancelling its work, or finishing and releasing it.
+    ///   Dropped and hung leases are omitted. They are left to expire, because their work may still run.
     package mutating func stop(
         _ core: inout ClientCore, now: MonotonicTime
     ) -> [(tenure: Tenure, action: TenureValidity.StopAction)] {
@@ -31,7 +32,8 @@ extension TenureRegistry {
         return sent
     }
 
-    /// When the last lease ends that a stopping client has not begun to release. Its work may run until then.
+    /// The latest time until which work may still run in a stopping client. This is the end of the last lease, not
+    /// counting leases that are left to expire or whose release is queued.
     /// - Complexity: O(leases)
     package var lastWorkDeadline: MonotonicTime {
         let queued = Set(queuedReleases.map { $0.lease.slot })

@@ -1,7 +1,7 @@
 import LeaseModel
 package import LeaseholdBase
 
-/// A tenure as an object of the driver. The driver decides where its validity is stored, and which lock protects it.
+/// The driver's object for one tenure. The driver decides where the validity is stored, and which lock protects it.
 package protocol ManagedTenure {
     /// The core's handle.
     var lease: LeaseHandle { get }
@@ -22,7 +22,8 @@ package enum AcquireOutcome: Sendable {
     /// The claim is queued, although the acquire did not ask for that.
     case waiting
 
-    /// Interprets an answer. Call this in the same turn, while the core still knows the lease.
+    /// Interprets the answer to an acquire. Call this in the turn in which the answer arrives, while the core still
+    /// knows the lease.
     package init(_ acquired: AcquiredClaim, in core: borrowing ClientCore) {
         switch acquired.status {
         case .holding:
@@ -43,9 +44,9 @@ package enum AcquireOutcome: Sendable {
 /// The driver of the core owns the registry. Only the validity of each tenure is shared with other threads.
 ///
 /// A tenure begins with ``add(_:isAbandoned:_:now:)``. The driver passes changes of its lease to
-/// ``handleChange(of:to:_:now:)``. Each tenure is released once. If the release fails, either the waiting caller learns
-/// of it, or ``failures`` does. To end the client, the driver calls ``stop(_:now:)``, then
-/// ``sendQueuedReleases(_:now:)`` in each turn until ``isDone(_:)``, and finally ``shutDown()``.
+/// ``handleChange(of:to:_:now:)``. Each tenure is released once. If the release fails, the waiting caller gets the
+/// failure. If no caller waits, the failure is added to ``failures``. To end the client, the driver calls
+/// ``stop(_:now:)``, then ``sendQueuedReleases(_:now:)`` in each turn until ``isDone(_:)``, and finally ``shutDown()``.
 package struct TenureRegistry<Tenure: ManagedTenure> {
     struct Release {
         var request: RequestHandle
@@ -66,9 +67,10 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
     var tenures: [Tenure?] = []
     /// Indexed by the slot of the core's request.
     var releases: [Release?] = []
-    /// Tenures to release when the core has room for a request, the next one last. Only after a drain or a stop.
+    /// Tenures to release when the core has room for another request. The last element is released first. Releases are
+    /// queued only while the client drains or stops.
     var queuedReleases: [Tenure] = []
-    /// Releases of leases that were lost before. Nobody waits for them.
+    /// The release requests for leases that were already lost. No caller waits for them.
     var lateReleases: [RequestHandle] = []
     /// Leases that were dropped, or whose work hangs. A stopping client neither releases them nor waits for them.
     var expiringLeases: [LeaseHandle] = []
@@ -77,7 +79,7 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
     /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
     package var isDraining = false
     package internal(set) var isStopping = false
-    /// Failed releases that no caller waits for. Others may have to wait until these leases expire.
+    /// Failed releases that no caller waits for. Other clients may have to wait until these leases expire.
     package internal(set) var failures: [FailedRelease] = []
 
     package init() {}
@@ -105,7 +107,8 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         return true
     }
 
-    /// Follows the deadline of the work, after it has begun, has checked its lease (trap 52), or was asked to stop.
+    /// Updates ``nextWorkDeadline``, and tells the core until when it may renew the lease. Call this after the work has
+    /// begun, has checked its lease (trap 52), or was asked to stop.
     package mutating func updateWorkDeadline(of tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
         let (limit, deadline) = tenure.withValidity { validity, _ in (validity.renewalLimit, validity.workDeadline) }
         nextWorkDeadline = Swift.min(nextWorkDeadline, deadline)
@@ -137,8 +140,8 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
 
     /// Transfers a lease to a queued claim. Returns nil if the tenure has ended.
     ///
-    /// The lease is not held from now on. If the transfer fails, it is held again when the core reports that. The
-    /// driver must have handled all earlier effects of the core.
+    /// The tenure counts as not held from now on. If the transfer fails, the tenure is held again as soon as the core
+    /// reports the lease as held. Before this call, the driver must have handled all earlier effects of the core.
     package func transfer(
         _ tenure: Tenure, to successor: ClaimID, timeout: Nanoseconds?, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
@@ -149,19 +152,21 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         guard isHeld, let request = try core.transfer(tenure.lease, to: successor, timeout: timeout, now: now) else {
             return nil
         }
-        // Nothing was sent yet. If the tenure has just expired, the core will notice that too.
+        // The core has not sent the request yet, so it is not too late to mark the tenure. The result can be ignored:
+        // if the tenure has just expired, the core will notice that too.
         _ = tenure.withValidity { validity, now in validity.beginTransfer(to: successor, now: now) }
         return request
     }
 
-    /// Applies a change of a managed lease to its tenure. Returns nil if there is none.
+    /// Applies a change of a managed lease to its tenure. Returns nil if the lease has no tenure.
     package mutating func handleChange(
         of lease: LeaseHandle, to state: LeaseState, _ core: inout ClientCore, now: MonotonicTime
     ) -> (tenure: Tenure, transition: LeaseTransition)? {
         guard let tenure = self[lease] else { return nil }
         let transition = tenure.withValidity { validity, now in validity.apply(state, now: now) }
         switch transition {
-        // The deadline of the work may have passed during a transfer that has failed.
+        // Schedule the deadline of the work again. Overruns are not detected during a transfer, so the deadline may
+        // have passed during a transfer that has now failed.
         case .renewed:
             nextWorkDeadline = Swift.min(nextWorkDeadline, tenure.withValidity { validity, _ in validity.workDeadline })
         case .atRisk, .ending: break

@@ -6,11 +6,11 @@ package enum LeaseTransition: Hashable, Sendable {
     case renewed(until: MonotonicTime)
     /// A renewal failed. The lease is held until this time, and the client retries.
     case atRisk(until: MonotonicTime)
-    /// An administrator ends the lease at this time. The first report cancels the work, so that it can use the whole
-    /// time to stop.
+    /// An administrator is ending the lease, which is held until this time. The driver cancels the work at the first
+    /// report (`isFirst`), so that the work has all of the remaining time to stop.
     case ending(LossReason, until: MonotonicTime, isFirst: Bool)
-    /// Somebody has already seen the tenure as expired, although the cluster has confirmed it now. The lease is left to
-    /// expire: the work may not have stopped completely (trap 60).
+    /// The cluster has confirmed the lease, but the tenure had already expired or ended in this process. The lease is
+    /// left to expire instead of being released, because the work may not have stopped completely (trap 60).
     case expired
     /// The lease is lost. This is the last transition.
     case lost(LossReason)

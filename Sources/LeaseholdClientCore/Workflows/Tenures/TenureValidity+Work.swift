@@ -2,7 +2,8 @@ package import LeaseholdBase
 
 /// The work under a tenure: when it is cancelled, and what it learns when it has returned.
 extension TenureValidity {
-    /// How long work may take to return after the interruption at the end of its grace. Then it hangs.
+    /// How long work may take to return after it was interrupted at the end of its grace. Work that takes longer counts
+    /// as hung.
     package static let returnAllowance = Nanoseconds.seconds(1)
 
     /// Records that work begins. Returns true if it must be cancelled at once: the tenure has ended or is about to
@@ -14,7 +15,9 @@ extension TenureValidity {
         return false
     }
 
-    /// Records that the work has returned. Returns why the lease was lost before; nil if it was held or released.
+    /// Records that the work has returned.
+    /// - Returns: The reason if the lease was lost before the work returned. Nil if the lease is still held, or if its
+    ///   holder has given it up.
     package mutating func finishWork(now: MonotonicTime) -> LossReason? {
         (isWorking, hasWorkReturned) = (false, true)
         if isReleased || resignation != nil && !isHung { return nil }
@@ -26,7 +29,7 @@ extension TenureValidity {
     package enum StopAction: Hashable, Sendable {
         /// Cancel the work. The lease is released when it has returned (trap 60).
         case cancelWork
-        /// The work has asked for a grace, and returns by itself within it.
+        /// Let the work continue. It has asked for a grace, and is expected to return by itself within that time.
         case awaitWork
         /// Do nothing. The caller that runs the work releases the lease.
         case leaveToOwner
@@ -38,19 +41,22 @@ extension TenureValidity {
     package mutating func stop(now: MonotonicTime) -> StopAction {
         isStopRequested = true
         guard isWorking else { return isScoped ? .leaveToOwner : .release }
-        // An administrator who ends the lease has chosen its grace.
+        // Start the work's own grace, unless an administrator is ending the lease. In that case, the administrator has
+        // already chosen how much time the work gets.
         if let grace, pendingEndReason == nil { graceEnd = min(graceEnd, now + grace) }
         return finishesInGrace ? .awaitWork : .cancelWork
     }
 
-    /// Makes the lease unusable, before its holder releases or transfers it. Returns false if it already is.
+    /// Makes the lease unusable for the work, before the holder releases or transfers it. Returns false if the lease is
+    /// already unusable.
     package mutating func resign(_ reason: LossReason, now: MonotonicTime) -> Bool {
         guard case .held = statusForWork(now: now) else { return false }
         resignation = reason
         return true
     }
 
-    /// Whether the work may use the lease. The client can hold it for longer, for example after a refused transfer.
+    /// Returns the status as the work sees it, which says whether the work may use the lease. The client can hold the
+    /// lease for longer than the work may use it, for example after a refused transfer.
     package mutating func statusForWork(now: MonotonicTime) -> Status {
         let status = status(now: now)
         guard case .held = status else { return status }
@@ -59,13 +65,14 @@ extension TenureValidity {
         return interruptedAt == nil ? status : .ended(.hung)
     }
 
-    /// The stop signal: the work was asked to finish, or its lease is ending or has ended.
+    /// Whether the work should stop: it was asked to finish, or its lease is ending or has ended.
     package mutating func isStopping(now: MonotonicTime) -> Bool {
         guard case .held = statusForWork(now: now) else { return true }
         return isStopRequested || pendingEndReason != nil
     }
 
-    /// Whether running work is cancelled, or is about to be: it was asked to stop, and gets no grace.
+    /// Whether running work is cancelled, or is about to be. That happens if the work was asked to stop and gets no
+    /// grace, or if an administrator is ending the lease.
     package var isWorkCancelled: Bool {
         let isStoppedWithoutGrace = isStopRequested && !finishesInGrace
         return isWorking && (isStoppedWithoutGrace || pendingEndReason != nil)
@@ -80,7 +87,7 @@ extension TenureValidity {
         case hung
     }
 
-    /// When the work is interrupted or hangs, unless it returns or makes progress before.
+    /// The time at which the work is interrupted or counts as hung, unless it returns or makes progress first.
     var workDeadline: MonotonicTime {
         guard !hasWorkReturned, !isDropped, !isHung, endReason == nil else { return .never }
         // Interrupted work cannot make progress any more.
@@ -90,10 +97,11 @@ extension TenureValidity {
 
     private var progressDeadline: MonotonicTime { progressTimeout.map { checkedAt + $0 } ?? .never }
 
-    /// Reports each overrun once, when the work under a held lease has missed its deadline.
+    /// Returns an overrun if the lease is held and its work has missed a deadline. Each overrun is returned once.
     mutating func detectOverrun(now: MonotonicTime) -> Overrun? {
         guard now >= workDeadline, case .held = status(now: now) else { return nil }
-        // Work without a grace was interrupted when it was asked to stop.
+        // Only work with a grace is interrupted here. Other work was already cancelled when it was asked to stop, so it
+        // counts as hung at once.
         let awaitsInterruption = finishesInGrace && interruptedAt == nil
         if awaitsInterruption, now < progressDeadline {
             interruptedAt = now

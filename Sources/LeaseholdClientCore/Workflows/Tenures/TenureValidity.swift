@@ -1,10 +1,11 @@
 package import LeaseholdBase
 
-/// Whether a tenure is held, as seen by the work under it, without a question to the client.
+/// Tells the work under a tenure whether the lease is still held, without asking the client.
 ///
-/// The client reports until when the lease is held, and why it ended. The work supplies the time. A tenure that was
-/// once seen as expired is never held again, whatever answer arrives later: the work may not have stopped completely
-/// (traps 59, 60). With a progress timeout, the lease is renewed only while the work checks it (trap 52).
+/// The client reports until when the lease is held, and why it ended. The work passes in the current time with each
+/// check. Once a tenure has been seen as expired, it is never held again, even if a renewal is confirmed later, because
+/// the work may already have begun to stop (traps 59, 60). With a progress timeout, the lease is renewed only while the
+/// work keeps checking it (trap 52).
 package struct TenureValidity: Hashable, Sendable {
     package enum Status: Hashable, Sendable {
         /// The lease is held at least until this time.
@@ -13,13 +14,14 @@ package struct TenureValidity: Hashable, Sendable {
         case ended(LossReason)
     }
 
-    /// Until when the lease is held, by the last report.
+    /// Until when the lease is held, according to the client's last report.
     package private(set) var heldUntil: MonotonicTime
     /// Why the tenure ended, after the client has reported it.
     package private(set) var endReason: LossReason?
-    /// Why an administrator is ending the lease, if one is. The lease is held until then, and its work is cancelled.
+    /// Why an administrator is ending the lease, or nil if no administrator is. The lease stays held until
+    /// ``heldUntil``, but its work is cancelled.
     package internal(set) var pendingEndReason: LossReason?
-    /// Whether the client released the lease itself. Its work has lost nothing then.
+    /// Whether the client released or transferred the lease itself. Such an end is not reported to the work as a loss.
     package private(set) var isReleased = false
     /// How often the work must check the lease for it to be renewed; nil if it need not.
     package private(set) var progressTimeout: Nanoseconds?
@@ -29,7 +31,7 @@ package struct TenureValidity: Hashable, Sendable {
     package let isScoped: Bool
     /// Whether work is running that the client can cancel.
     package internal(set) var isWorking = false
-    /// Whether the work has succeeded, and the release records that. Only for the run of a job.
+    /// Whether the release also records that the work has succeeded. This applies only to the run of a job.
     package var recordsSuccess = false
     /// Whether the program has no reference to the lease any more, and did not release it.
     package var isDropped = false
@@ -37,9 +39,10 @@ package struct TenureValidity: Hashable, Sendable {
     package var finishesInGrace = false
     /// Whether the work was asked to stop. New work is cancelled at once.
     package internal(set) var isStopRequested = false
-    /// Why the holder has given the lease up itself, if it has. The work can no longer use it, but has lost nothing.
+    /// How the holder has given up the lease: by a release or a transfer. Nil if it has not. The work can no longer use
+    /// the lease, but this does not count as a loss.
     package internal(set) var resignation: LossReason?
-    /// Whether the work has missed a deadline. That is a loss.
+    /// Whether the work counts as hung because it has missed a deadline. The lease then counts as lost.
     var isHung = false
     var hasWorkReturned = false
     var graceEnd = MonotonicTime.never
@@ -47,7 +50,7 @@ package struct TenureValidity: Hashable, Sendable {
     package internal(set) var interruptedAt: MonotonicTime?
     /// The claim that the lease is being transferred to. Meanwhile the lease is not held.
     private var successor: ClaimID?
-    /// Somebody has seen the tenure as expired.
+    /// Whether ``status(now:)`` has ever found the tenure expired. If so, the tenure stays expired.
     private var wasSeenExpired = false
     private(set) var checkedAt: MonotonicTime
     /// When the client was last asked to renew the lease for longer.
@@ -62,7 +65,7 @@ package struct TenureValidity: Hashable, Sendable {
         (checkedAt, reportedAt) = (now, now)
     }
 
-    /// Sets the limits of the work. The time without progress counts from now.
+    /// Sets the grace and the progress timeout of the work. The progress timeout starts now.
     package mutating func limitWork(grace: Nanoseconds?, progressTimeout: Nanoseconds?, now: MonotonicTime) {
         (self.grace, self.progressTimeout, checkedAt, reportedAt) = (grace, progressTimeout, now, now)
     }
@@ -76,8 +79,9 @@ package struct TenureValidity: Hashable, Sendable {
         return .ended(.expiredLocally)
     }
 
-    /// Records that the work checks the lease. Returns the status, and whether the client must know: at most eight
-    /// times in each interval.
+    /// Records that the work has checked the lease, which counts as progress.
+    /// - Returns: The status, and whether the caller must report the progress to the client, so that the client keeps
+    ///   renewing the lease. A report is needed at most eight times per progress timeout.
     package mutating func recordCheck(now: MonotonicTime) -> (Status, mustReport: Bool) {
         let status = statusForWork(now: now)
         guard let progressTimeout else { return (status, false) }
@@ -92,15 +96,16 @@ package struct TenureValidity: Hashable, Sendable {
         wasSeenExpired || isDropped || isHung || endReason != nil ? nil : checkDeadline
     }
 
-    /// When the next check is due.
+    /// When renewals stop unless the work checks the lease again. An eighth is added to the progress timeout, because
+    /// checks are reported to the client only at that interval.
     private var checkDeadline: MonotonicTime? {
         guard let progressTimeout else { return nil }
         return checkedAt + progressTimeout + progressTimeout / 8
     }
 
-    /// Records that the cluster has confirmed the lease. Returns false if the tenure has already ended here.
+    /// Records that the cluster has confirmed the lease. Returns false if the tenure has already ended in this process.
     package mutating func extend(until time: MonotonicTime, now: MonotonicTime) -> Bool {
-        // The confirmation also means that a transfer has failed.
+        // If a transfer was in flight, the confirmation means that the transfer has failed.
         successor = nil
         guard endReason == nil, case .held = status(now: now) else { return false }
         heldUntil = max(heldUntil, time)
@@ -130,14 +135,17 @@ package struct TenureValidity: Hashable, Sendable {
         return true
     }
 
-    /// Ends the tenure because the client releases the lease. Returns false if it has ended before, or if its deadline
-    /// has passed: then the client knows the reason of the loss. An administrator's pending end remains the reason.
+    /// Ends the tenure because the client releases the lease. If an administrator is already ending the lease, the
+    /// tenure ends with the administrator's reason.
+    /// - Returns: False if the tenure has already ended, or if its deadline has passed. That is a loss and not a
+    ///   release, and the caller gets the reason from the client.
     package mutating func release(now: MonotonicTime) -> Bool {
         if successor == nil, case .ended = status(now: now) { return false }
         return finish(pendingEndReason ?? .released, isReleased: true)
     }
 
-    /// Returns a more precise reason for a lease that expired because it was no longer renewed.
+    /// Returns `hung` or `dropped` if that is why the client stopped renewing the lease. Otherwise returns the given
+    /// reason.
     package func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
         if isHung { return .hung }
         if isDropped, reason == .shutDown { return .dropped }

@@ -42,6 +42,14 @@ final class RollbackDetectorTests: XCTestCase {
         }
     }
 
+    func testTokenZeroIsRefusedEvenAsTheFirstGrant() throws {
+        harness = ClientHarness(endpoints: ["n1:7401"]) { $0.connectsEagerly = true }
+        _ = harness.lead()
+        harness.answer(try send(), grant(0))
+        let rollback = Rollback(token: FencingToken(0), earlierToken: FencingToken(0))
+        XCTAssertEqual(harness.results.last?.result, .notDone(.rolledBack(rollback)))
+    }
+
     func testRetryKeepsTheMarkOfItsFirstAttempt() throws {
         let first = try send()
         _ = try harness.holding(200, "b")

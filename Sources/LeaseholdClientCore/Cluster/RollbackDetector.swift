@@ -35,7 +35,9 @@ struct RollbackDetector: Sendable {
         #if PLANTED_BUGS
         let floor = planted(.grantComparedWithNewestToken) && token != highestToken ? highestToken : floor
         #endif
-        if let floor, token <= floor, rollback == nil { rollback = Rollback(token: token, earlierToken: floor) }
+        // No log has an entry with the index zero, so even a first token must be above that.
+        let lowerBound = floor ?? FencingToken(0)
+        if token <= lowerBound, rollback == nil { rollback = Rollback(token: token, earlierToken: lowerBound) }
         highestToken = Swift.max(highestToken ?? token, token)
         return rollback
     }

@@ -24,8 +24,20 @@ struct ArchitectureTests {
                 continue
             }
             let name = NSRegularExpression.escapedPattern(for: String(function.prefix { $0 != "(" }))
-            let declarations = try code.locations(matching: #"\b(func|var|let|case|struct) "# + name + #"\b"#)
+            let declarations = try code.locations(matching: #"\b(func|var|let|case|struct|enum) "# + name + #"\b"#)
             #expect(!declarations.isEmpty, "\(file) does not declare \(function)")
+        }
+    }
+
+    /// Swift has no access level for the files of one type.
+    @Test(arguments: [
+        (pattern: #"\b(connections|pool)\.endpoints\b"#, owner: "Connections/ConnectionPool"),
+        (pattern: #"\.lifecycle = "#, owner: "Requests/RequestTable"),
+    ])
+    func onlyItsOwnerUsesTheStateOfAClient(pattern: String, owner: String) throws {
+        let folder = "Sources/LeaseholdClientCore"
+        for file in try Repository.files(below: folder) where !file.hasPrefix("\(folder)/\(owner)") {
+            #expect(try Code(path: file).locations(matching: pattern) == [])
         }
     }
 

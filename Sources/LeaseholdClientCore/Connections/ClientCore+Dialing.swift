@@ -8,24 +8,28 @@ import LeaseholdBase
 /// | Connection | When it is dialed |
 /// |---|---|
 /// | to any node | No connection is open. One endpoint after another is dialed, until a node answers. |
-/// | to the leader | The ``LeaderDemand`` wants one: the client is busy, or a request has waited too long for an answer. |
+/// | to the leader | The ``LeaderDemand`` wants one. The paragraph below lists its reasons. |
 /// | to further nodes | The client wants the leader, but knows none, or its dial is slow or has failed. It asks the others. |
-/// | a spare one | The client has leases and uses TLS. After a failure, its next renewal then needs no handshake. |
+/// | a spare one | The client has leases and ``ClientConfiguration/keepsSpareConnection``, as with TLS. |
 /// | to a pinned endpoint | A request asks one particular node for its status or its snapshot. |
 /// | for watches | The ``WatchTable`` has chosen a node that is not connected. That table dials it. |
 /// | probes | Before the first acquire, the ``ClusterSurvey`` asks each address for its cluster. They end with the hello. |
 ///
-/// A client that does not want the leader is *quiet*. It stays at its first node, which forwards its requests, and announces
-/// a new leader. So an election causes no wave of handshakes.
+/// A client wants the leader if it is busy, if a request has waited too long, or if its first node knows no leader. It also
+/// does so if its watches need the leader, while it looks for a cluster that replaces its own, and always with
+/// ``ClientConfiguration/prefersLeader``. Any other client is *quiet*. It stays at its first node, which forwards its requests,
+/// and announces a new leader. So an election causes no wave of handshakes.
 ///
-/// Three rules limit the dials. An endpoint pauses after each failure. While one dial is pending, the next one waits for the
-/// *hedge delay*. And both that delay and the timeouts grow with the client's tolerance for slow nodes.
+/// Three rules limit the search for a node. An endpoint pauses after each failure. While one dial is pending, the search waits
+/// for the *hedge delay* before it dials another endpoint. And both that delay and the timeouts grow with the client's
+/// tolerance for slow nodes.
 ///
 /// A single configured address, such as a load balancer, is listed as several endpoints, called *lanes*. The same rules then
 /// open further connections to it.
 ///
-/// The client closes a connection only if its handshake or a ping times out, if it is a duplicate or an unused lane, or if
-/// another connection to its address may reach a better node.
+/// This file closes a connection if its dial, its handshake or a ping times out, if it is an unused lane, or if another
+/// connection to its address may reach a better node. Other files close it for what the node has sent, such as the hello of
+/// another cluster or an invalid frame, and when the client changes its instance or its cluster.
 extension ClientCore {
     /// Whether the client needs connections.
     private var hasWork: Bool {
@@ -41,9 +45,11 @@ extension ClientCore {
 
     /// Whether a quiet client without an open connection may dial another node.
     private var mayDialAnother: Bool {
-        // A second dial is worth its handshake only while a request waits.
         if connections.demand.isWaiting { return true }
-        return !connectsOnDemand && !connections.isConnecting
+        // No request waits. A client that only renews connects when its next renewal is due.
+        if connectsOnDemand { return false }
+        // A second dial at the same time is not worth its handshake.
+        return !connections.isConnecting
     }
 
     /// When the connections next need a turn.

@@ -16,5 +16,7 @@ extension ClientCore {
     package var identityRefusal: EndpointFailure? { failures.first(causedBy: .unauthenticated) }
 
     /// Why the cluster cannot serve, if a node has said that, and no other one leads to a leader.
-    package var outage: Refusal? { failures.showOutage(in: connections, now: context.now) ? unreachableReason : nil }
+    package var outage: Refusal? {
+        failures.indicateOutage(in: connections, now: context.now) ? unreachableReason : nil
+    }
 }

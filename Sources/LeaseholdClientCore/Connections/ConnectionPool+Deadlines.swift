@@ -26,7 +26,7 @@ extension ConnectionPool {
         Swift.max(time, now + .milliseconds(1))
     }
 
-    // MARK: A client that any node will do for
+    // MARK: A quiet client
 
     private func nextStepToAnyNode(_ needs: Needs, now: MonotonicTime) -> MonotonicTime {
         var next = demand.beginsAt

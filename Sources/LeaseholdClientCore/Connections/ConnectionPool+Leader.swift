@@ -93,7 +93,9 @@ extension ConnectionPool {
         afterEndOf index: EndpointIndex, wasOpen: Bool, at time: MonotonicTime, _ context: inout ClientContext
     ) {
         if index == leader || index == leadership.reportedLeader { pauseDirectPath(to: index, at: time, &context) }
-        guard leadership.stopFollowing(index), wasOpen else { return }
+        guard index == leader else { return }
+        leadership.stopFollowing(index)
+        guard wasOpen else { return }
         // The leader may be gone. What other nodes have reported about it is older than the end of this connection.
         for other in indices { endpoints[other].forwarding.recordLeaderKnown(false) }
     }

@@ -34,17 +34,19 @@ struct RouteHistory: Sendable {
 
 /// To which node the next attempt of a request goes.
 ///
-/// Only open connections count. The first of these rules that finds a node decides:
+/// Only open connections count, and the ``LeaderTracker`` says which endpoint leads. The first of these rules that finds a node
+/// decides:
 ///
 /// 1. A pinned request goes to its endpoint, and nowhere else.
-/// 2. A managed renewal goes to the follower that answered the last one, unless the client is looking for the leader. Otherwise
-///    each slow moment would move more of a fleet to the leader, which has the most work.
-/// 3. The request goes to the leader directly. That is skipped if the direct path has failed recently and a follower can
-///    forward. It is also skipped for a stale read that has failed, because a busy leader may refuse such reads.
+/// 2. A managed renewal goes to the follower that answered the last one, unless the ``LeaderDemand`` wants the leader.
+///    Otherwise each slow moment would move more of a fleet to the leader, which has the most work.
+/// 3. The request goes to the leader directly. If a follower can forward, that is skipped while the ``DirectPath`` pauses
+///    after a failure, or the leader's ``CircuitBreaker`` is open. It is also skipped for a stale read that has failed, because
+///    a busy leader may refuse such reads.
 /// 4. The request goes to a follower that can forward it. A client that prefers the leader first waits a moment for its
-///    connection to the leader. A stale read is never forwarded.
+///    connection to the leader. A stale read is not forwarded, but a redirect turns it into a request for the leader.
 /// 5. A stale read, or an urgent command, goes to any node that has answered since the last timeout. That node may know the
-///    leader sooner than a ping would show.
+///    leader sooner than a ping would show. With more than 64 requests, managed renewals are the only such commands.
 ///
 /// Otherwise the request waits, and `ClientCore+Dialing.swift` looks for a better node.
 ///
@@ -71,7 +73,7 @@ extension ConnectionPool {
             return route(to: follower, isForwarded: true)
         }
 
-        // A client that stops during an election may have thousands of releases. They would keep the nodes from electing one.
+        // A client that stops during an election may have thousands of releases. They would keep the nodes from electing a leader.
         let isAmongFew = query.isManagedRenewal || query.pendingRequestCount <= ClientLimits.leaderlessRequests
         guard isStaleRead || (query.isUrgent && isAmongFew) else { return nil }
         return responsiveEndpoint(from: query.attemptNumber).flatMap { route(to: $0, isForwarded: mayForward) }
@@ -214,7 +216,8 @@ extension ConnectionPool {
         suspectAllConnections(now: context.now)
         endpoints[index].breaker.recordFailure(now: context.now, &context.random)
         if endpoints[index].breaker.admitsAt != nil { context.marks.hit(.breakerOpened) }
-        guard leadership.stopFollowing(index) else { return }
+        guard index == leader else { return }
+        leadership.stopFollowing(index)
         endpoints[index].schedulePing(at: context.now)
         pauseDirectPath(to: index, atLeast: DirectPath.pauseAfterTimeout, at: context.now, &context)
     }

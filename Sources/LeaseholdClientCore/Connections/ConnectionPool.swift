@@ -12,12 +12,12 @@ import LeaseholdWire
 /// - `+LoneEndpoint`: several connections to one address.
 /// - `+Deadlines`: when the connections next need a turn.
 ///
-/// Only these files use ``endpoints``. All other code asks the pool.
+/// Only these files use ``endpoints``. All other code asks the pool. Swift cannot express that, so a test checks it.
 struct ConnectionPool: Sendable {
     private static let maxRecordedChanges = 64
 
     let configuration: ClientConfiguration
-    /// An index stays valid for the life of the pool. Only a full pool gives it to another address.
+    /// No row is ever removed. But a full pool gives the row of an unused endpoint to a new address.
     var endpoints: [PooledEndpoint]
     var leadership = LeaderTracker()
     var demand: LeaderDemand

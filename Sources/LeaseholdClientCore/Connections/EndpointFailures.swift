@@ -61,7 +61,7 @@ struct EndpointFailures: Sendable {
     }
 
     /// Whether a node has said that the cluster cannot serve, and no other endpoint leads to a leader.
-    func showOutage(in pool: borrowing ConnectionPool, now: MonotonicTime) -> Bool {
+    func indicateOutage(in pool: borrowing ConnectionPool, now: MonotonicTime) -> Bool {
         guard pool.leader == nil else { return false }
         for endpoint in pool.indices {
             let isPausedLane = pool.isFurtherLane(endpoint) && now < pool.nextDialTime(endpoint)
@@ -88,8 +88,7 @@ struct EndpointFailures: Sendable {
         var failure = failure
         failure.address = pool.address(of: endpoint)
         // A discovered endpoint may have been replaced, and its failure goes with it.
-        let addresses = pool.addresses
-        entries.removeAll { $0.endpoint == endpoint || $0.failure.address != addresses[$0.endpoint.rawValue] }
+        entries.removeAll { $0.endpoint == endpoint || $0.failure.address != pool.address(of: $0.endpoint) }
         entries.append((endpoint, failure))
     }
 

@@ -6,6 +6,7 @@ import LeaseholdBase
 /// thousands of handshakes, which can cause the next election. So a client stays at the node that it has reached, and
 /// that node forwards. The client looks for the leader only in these cases:
 ///
+/// - It is configured to prefer the leader, as a gateway is.
 /// - It is busy, so that the further hop costs more than a connection.
 /// - A request has used up to a third of its time without an answer. The node may be cut off from the others.
 /// - Its watches need the leader, or it looks for a cluster that replaces its own.

@@ -61,12 +61,8 @@ struct LeaderTracker: Sendable {
         return isNew
     }
 
-    /// Stops following an endpoint. Returns whether the client has followed it.
-    @discardableResult mutating func stopFollowing(_ endpoint: EndpointIndex) -> Bool {
-        guard leader == endpoint else { return false }
-        leader = nil
-        return true
-    }
+    /// Stops following an endpoint, if the client follows it.
+    mutating func stopFollowing(_ endpoint: EndpointIndex) { if leader == endpoint { leader = nil } }
 
     /// Forgets all leaders and terms, because the client has moved to another cluster.
     mutating func forgetCluster() {

@@ -3,7 +3,8 @@ package import LeaseholdBase
 
 /// Transfers of a lease to a queued claim.
 extension ClientCore {
-    /// Transfers a managed lease to a queued claim. Returns nil if the lease is lost or already being transferred.
+    /// Transfers a managed lease to a queued claim. Returns nil if the lease is not held: it is lost, it is being
+    /// transferred, or no renewal has confirmed it since a failed transfer.
     ///
     /// From now on the lease is not held here. If the transfer succeeds, or its outcome is unknown, the lease is lost.
     /// If it fails, the request completes at once, and the lease is held again after a renewal has confirmed it.

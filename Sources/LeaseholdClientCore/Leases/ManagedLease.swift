@@ -39,14 +39,14 @@ struct ManagedLease: Sendable {
         var reference: ClaimReference { ClaimReference(id: id, name: name) }
     }
 
-    /// The part that only a claim has which was granted its lease.
+    /// The state of a claim that was granted its lease.
     struct Grant: Sendable {
         let token: FencingToken
         /// Until when the client holds the lease. A transfer ends that before the claim expires.
         var heldUntil: MonotonicTime
     }
 
-    /// The part that only a waiting claim has.
+    /// The state of a claim in the queue.
     struct Waiter: Sendable {
         /// The acquire, which completes when a renewal reports the grant or the end of the claim.
         let request: RequestHandle

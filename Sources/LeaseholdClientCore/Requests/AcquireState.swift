@@ -1,7 +1,7 @@
 import LeaseModel
 import LeaseholdBase
 
-/// The part of a request that only an acquire has.
+/// The state of an acquire.
 struct AcquireState: Sendable {
     /// Whether the acquire has a claim that the ``LeaseTable`` renews for it.
     enum Place: Equatable, Sendable {

@@ -54,21 +54,28 @@ enum RetryCause {
 /// 3. No suitable node is connected. ``ConnectionPool/route(for:now:)`` decides that.
 /// 4. It needs a number, and the ``SequenceWindow`` is full.
 /// 5. It is a renewal, and the same node has not answered the previous one yet.
-/// 6. The ``CircuitBreaker`` of the node is open, or it is a retry and the ``RetryBudget`` is empty. Urgent requests and
-///    pinned ones skip this step.
+/// 6. The ``CircuitBreaker`` of the node is open, or it is a retry and the ``RetryBudget`` is empty. Pinned requests skip this
+///    step, and so do renewals, releases and the other requests that are ``PendingRequest/isExemptFromLimits``.
+///
+/// It is examined again in each turn. But if a gateway has more than 64 waiting requests and no leader, the others pause.
 ///
 /// **It is repeated** after a random pause for each ``RetryCause``, under the same ID. The first few redirects need no pause.
-/// A managed renewal is never repeated: each of its leases schedules a new renewal instead. Two rare cases send a command
-/// again under a *new* ID, because the old one can no longer take effect: the cluster has refused the ID (`handleOutcome`), or
-/// the queued claim of an acquire has ended (`requeue`).
+/// A managed renewal is never repeated: each of its leases schedules a new renewal instead. Three rare cases send a command
+/// again under a *new* ID, because the old one can no longer take effect:
+///
+/// - The cluster has refused the ID as expired, or as used by a copy of the process (`renumber`).
+/// - The queued claim of an acquire has ended without a grant (`requeue`).
+/// - The client has moved to another cluster (`restart`).
 ///
 /// **The client gives up** at the request's deadline, or earlier if waiting cannot help:
 ///
 /// - A node refuses the request for a reason that is not transient.
-/// - The survey has found several clusters, or the cluster was rolled back.
-/// - All endpoints refuse the client's settings, or the endpoint of a pinned request is unreachable.
-/// - The nodes report an outage, and the client is a gateway's.
+/// - The survey has found several clusters, or a managed acquire would be sent to a cluster that was rolled back.
+/// - The endpoint of a pinned request is unreachable.
+/// - All endpoints are wrong ports. With ``ClientConfiguration/failsWhenRefused``, any refusal of the settings is enough.
+/// - The nodes report an outage, with ``ClientConfiguration/failsDuringOutage``.
 /// - The client moves to another cluster, to which the request does not apply (`resolveAfterClusterChange`).
+/// - The caller abandons the request, or shuts the client down.
 ///
 /// The result is then *not done* if no attempt can have taken effect, and otherwise *unknown*.
 extension ClientCore {
@@ -177,7 +184,8 @@ extension ClientCore {
 
     /// Until when a node has time to answer the previous attempt of a renewal. Nil if the node has no such attempt.
     ///
-    /// With the defaults, that attempt has 7.5 s. For a managed lease, that is half of the TTL.
+    /// A caller's renewal has 7.5 attempt timeouts, which are 1 s by default. A managed renewal has 2.5 attempt timeouts, which
+    /// are usually a fifth of the TTL. With the default TTL of 15 s, both are half of the TTL.
     /// - Complexity: O(requests) after a managed renewal has failed, otherwise O(1).
     private func endOfEarlierRenewal(of request: RequestIndex, at endpoint: EndpointIndex) -> MonotonicTime? {
         if requests[request].renewsCallerClaims {
@@ -344,7 +352,8 @@ extension ClientCore {
             return
         }
         requests[request].attempts.recordRefusal(refusal)
-        // A caller that cannot follow its claims renews them instead. With an immediate result, it would do so in a loop.
+        // After a failed `followClaims`, its caller renews the claims and follows them again. So that request waits for its
+        // deadline, which keeps the caller from looping.
         if !refusal.isTransient, requests[request].kind != .followClaims { return giveUp(request, .refused(refusal)) }
         guard isNewest else { return }
         context.marks.hit(.refusalRetried)
@@ -395,18 +404,22 @@ extension ClientCore {
     }
 
     private mutating func handlePhaseEnd(_ request: RequestIndex) {
-        let isPastDeadline = context.now >= requests[request].deadline
-        switch requests[request].phase {
-        case .free: break
-        case .awaitingLateAnswer: requests.remove(request)
-        case _ where requests[request].kind == .managedRenewal: handleRenewalTimeout(request)
-        case .ready where awaitsSurvey(request) && context.now < survey.earliestTimeout:
+        let phase = requests[request].phase
+        guard phase != .free else { return }
+        if requests[request].kind == .managedRenewal {
+            return phase == .awaitingLateAnswer ? requests.remove(request) : handleRenewalTimeout(request)
+        }
+        let awaitsFirstSurvey = phase == .ready && awaitsSurvey(request) && context.now < survey.earliestTimeout
+        if awaitsFirstSurvey {
             requests.extendDeadline(of: request, to: survey.earliestTimeout)
-        case _ where isPastDeadline, .queued: giveUp(request, timeoutReason(of: request))
-        case .inFlight:
+        } else if context.now >= requests[request].deadline {
+            giveUp(request, timeoutReason(of: request))
+        } else if phase == .inFlight {
             if let attempt = requests[request].attempts.newest { recordTimeout(of: attempt) }
             retry(request, because: .timeout)
-        case .ready, .backingOff, .awaitingNotice: requests.makeReady(request)
+        } else {
+            assert(phase == .backingOff || phase == .awaitingNotice, "the other phases end at the deadline")
+            requests.makeReady(request)
         }
     }
 
@@ -470,7 +483,8 @@ extension ClientCore {
                 case .anyNode: requests[request].attempts.failures > 0
                 case .only: false
                 }
-            // A caller that cannot follow its claims renews them instead. With an immediate result, it would do so in a loop.
+            // After a failed `followClaims`, its caller renews the claims and follows them again. So that request waits for its
+            // deadline, which keeps the caller from looping.
             let keepsWaiting = requests[request].kind.isInternal || requests[request].kind == .followClaims
             if isUnsent, needsLeader, !keepsWaiting { giveUp(request, .unreachable(outage)) }
         }

@@ -6,7 +6,7 @@ import LeaseholdWire
 ///
 /// The ``RequestTable`` reuses a row for later requests, so that its buffers keep their memory.
 struct PendingRequest: Sendable {
-    /// The phase and the deadline. Only the ``RequestTable`` can change them.
+    /// The phase and the deadline. Only the ``RequestTable`` changes them.
     var lifecycle = RequestLifecycle()
     private(set) var kind = RequestKind.read
     private(set) var target = RequestTarget.leader
@@ -74,7 +74,7 @@ struct PendingRequest: Sendable {
     }
 }
 
-/// The part of a request that only a managed renewal has.
+/// The state of a managed renewal.
 struct RenewalState: Sendable {
     /// The leases and queued claims, in the order of the items in the request.
     private(set) var leases: [LeaseHandle]
@@ -106,7 +106,7 @@ struct RenewalState: Sendable {
     }
 }
 
-/// The part of a request that only a read has which waits for a change.
+/// The state of a read that waits for a change.
 struct LongPoll: Sendable {
     /// When the wait has begun. For followed claims, that is when their last renewal began.
     let beganAt: MonotonicTime

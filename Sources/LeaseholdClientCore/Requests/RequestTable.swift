@@ -11,32 +11,38 @@ import LeaseholdWire
 ///                       │ └──makeReady───────────┘  │ backOff
 ///                       └────makeReady── backingOff ◀┘
 ///
-/// Three kinds of request have a further phase:
+/// A ready request also backs off if it cannot be sent for a while. Three kinds of request have a further phase:
 ///
 ///     an acquire:         inFlight ──enqueue──▶ queued ──requeue──▶ backingOff or ready
 ///                         ready ────resume────▶ queued
 ///     a long poll:        inFlight ──awaitNotice──▶ awaitingNotice ──makeReady──▶ ready
+///                                                   awaitingNotice ──backOff────▶ backingOff
 ///     a managed renewal:  inFlight ──awaitLateAnswer──▶ awaitingLateAnswer
 ///
-/// The labels are the transitions of the ``RequestTable``, and each says what causes it. A request can end in any phase:
-/// with an answer, at its deadline, or because its caller abandons it. An earlier attempt can still be answered while the
-/// request is `ready` or `backingOff`, and such a late answer has the same effect as in `inFlight`.
+/// A *long poll* is a read that waits for a change. A *managed renewal* is the client's own request that renews its leases.
+///
+/// Each label is a function of the ``RequestTable`` below, whose comment says when it is called. Each case says what happens
+/// when its time is over, and `handlePhaseEnd` carries that out. A request can end in any phase: with an answer, at its
+/// deadline, or because its caller abandons it. An earlier attempt can still be answered while the request is `ready` or
+/// `backingOff`. Such a late result completes the request, and a late failure causes no further attempt.
 enum RequestPhase: Sendable {
     /// The row is unused.
     case free
-    /// The request is sent as soon as nothing holds it back. The phase ends at the request's deadline.
+    /// The request is sent as soon as nothing holds it back. If that has not happened by its deadline, it fails. A
+    /// managed renewal fails sooner, so that its leases can try again.
     case ready
     /// The request pauses. At the end of the phase, it becomes ready.
     case backingOff
     /// An attempt was sent. If the phase ends without an answer, the attempt has timed out.
     case inFlight
     /// The claim of an acquire waits for its lease. The ``LeaseTable`` renews it, and a renewal or a notice reports the
-    /// grant. The phase ends one timeout after the wait, and the acquire fails then.
+    /// grant. The acquire fails if the cluster has reported nothing by its deadline, which ``RequestTable/enqueue(_:claim:position:)``
+    /// moves behind the end of the wait.
     case queued
     /// A node has answered that nothing has changed yet, and will send a notice. At the end of the phase, the request becomes
     /// ready, because only another attempt shows that the node is still there.
     case awaitingNotice
-    /// A managed renewal has timed out, and a new one replaces it. Its late answer can still extend its leases. The phase ends
+    /// A managed renewal has failed without an answer, and a new one replaces it. Its late answer can still extend its leases. The phase ends
     /// when they have expired, and the request is removed then.
     case awaitingLateAnswer
 }
@@ -239,7 +245,7 @@ struct RequestTable: Sendable {
         readyQueue.append(handle(index))
     }
 
-    /// Lets a request pause: after a failed attempt, or because it cannot be sent for a while. The pause ends at the
+    /// Lets a request pause: after a failed attempt or a lost connection, or because it cannot be sent for a while. The pause ends at the
     /// request's deadline at the latest.
     mutating func backOff(_ index: RequestIndex, until time: MonotonicTime) {
         assert(isActive(index) && requests[index].kind != .managedRenewal, "a managed renewal is sent only once")

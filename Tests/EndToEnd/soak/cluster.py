@@ -13,6 +13,7 @@ def new_cluster(stage, lan=None):
 def fill_caches(cluster):
     """Lets the bounded tables of a running cluster be full within two minutes. With the defaults, they would grow for hours."""
     cluster.line.value(None, "settings", "set", "retention", "2m")
+    cluster.line.value(None, "settings", "set", "tenures", "1000")
 
     # No setting shrinks the 16 MiB of events that a node keeps for watches.
     def fill_event_log(name):

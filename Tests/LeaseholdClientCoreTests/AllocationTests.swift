@@ -30,8 +30,8 @@ final class AllocationTests: XCTestCase {
         countTurn { core, now in _ = core.received(request.connection, frame.span.bytes, now: now) }
     }
 
-    /// Runs an operation often, and checks its average. Debug builds also allocate for closures and borrowed views.
-    private func checkAllocations(optimised: UInt64, debug: UInt64, of operation: (_ round: UInt64) throws -> Void)
+    /// Runs an operation often, and checks that it allocates nothing. Debug builds allocate for closures and borrowed views.
+    private func checkAllocations(debugLimit: UInt64, of operation: (_ round: UInt64) throws -> Void)
         rethrows
     {
         try operation(1)
@@ -40,16 +40,16 @@ final class AllocationTests: XCTestCase {
         let average = allocations / UInt64(Self.rounds)
         print("\(name): \(average) allocations for each operation")
         #if DEBUG
-        XCTAssertLessThanOrEqual(average, debug)
+        XCTAssertLessThanOrEqual(average, debugLimit)
         #else
-        XCTAssertLessThanOrEqual(average, optimised)
+        XCTAssertEqual(average, 0)
         #endif
     }
 
     func testAllocationsOfARenewal() throws {
         _ = harness.lead()
         let lease = try XCTUnwrap(try harness.holding())
-        try checkAllocations(optimised: 1000, debug: 1000) { _ in
+        try checkAllocations(debugLimit: 100) { _ in
             countTurn { core, now in core.renewNow(lease, now: now) }
             try countAnswer(.renewed, statuses: [Self.holding])
         }
@@ -60,7 +60,7 @@ final class AllocationTests: XCTestCase {
     func testAllocationsOfAnAcquire() throws {
         _ = harness.lead()
         let acquire = Acquire(name: "jobs/nightly-report", holder: "host:1", ttl: .seconds(15))
-        try checkAllocations(optimised: 1000, debug: 1000) { round in
+        try checkAllocations(debugLimit: 70) { round in
             try countTurn { core, now in _ = try core.acquire(acquire, isManaged: true, now: now) }
             let status = ClaimStatus.holding(token: FencingToken(round), validFor: .seconds(15))
             try countAnswer(.acquired(claim: ClaimID(round), status))

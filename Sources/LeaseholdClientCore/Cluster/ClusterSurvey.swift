@@ -103,7 +103,7 @@ struct ClusterSurvey: Sendable {
     }
 
     /// Begins a round if one is due. The client's cluster must have a leader.
-    mutating func beginRound(for own: ClusterView, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) {
+    mutating func beginRound(for own: ClusterView, _ pool: ConnectionPool, _ context: inout ClientContext) {
         assert(!hasPassed, "a survey that has passed is never repeated")
         guard round == nil, context.now >= nextRoundAt else { return }
         let connected = pool.connectedMembers.map {

@@ -32,13 +32,13 @@ struct EndpointFailures: Sendable {
         entries.first { $0.failure.cause == cause }?.failure
     }
 
-    func failure(at endpoint: EndpointIndex, in pool: borrowing ConnectionPool) -> EndpointFailure? {
+    func failure(at endpoint: EndpointIndex, in pool: ConnectionPool) -> EndpointFailure? {
         let address = pool.address(of: endpoint)
         return entries.first { $0.endpoint == endpoint && $0.failure.address == address }?.failure
     }
 
     /// Why no node serves the client.
-    func unreachableReason(in pool: borrowing ConnectionPool) -> Refusal {
+    func unreachableReason(in pool: ConnectionPool) -> Refusal {
         // The lanes of a lone endpoint often fail alike.
         var distinct: [EndpointFailure] = []
         for (_, failure) in entries
@@ -61,7 +61,7 @@ struct EndpointFailures: Sendable {
     }
 
     /// Whether a node has said that the cluster cannot serve, and no other endpoint leads to a leader.
-    func indicateOutage(in pool: borrowing ConnectionPool, now: MonotonicTime) -> Bool {
+    func indicateOutage(in pool: ConnectionPool, now: MonotonicTime) -> Bool {
         guard pool.leader == nil else { return false }
         for endpoint in pool.indices {
             let isPausedLane = pool.isFurtherLane(endpoint) && now < pool.nextDialTime(endpoint)
@@ -79,7 +79,7 @@ struct EndpointFailures: Sendable {
     mutating func removeAll() { if !entries.isEmpty { entries.removeAll() } }
 
     /// Replaces the failure of an endpoint. But if its node has said why it cannot serve, a mere timeout does not replace that.
-    mutating func record(_ failure: EndpointFailure, at endpoint: EndpointIndex, in pool: borrowing ConnectionPool) {
+    mutating func record(_ failure: EndpointFailure, at endpoint: EndpointIndex, in pool: ConnectionPool) {
         if failure.cause == .unconfirmed, let earlier = self.failure(at: endpoint, in: pool),
             earlier.cause.rank > failure.cause.rank
         {
@@ -93,7 +93,7 @@ struct EndpointFailures: Sendable {
     }
 
     /// Updates the failure of an endpoint after its node has said whether it knows a leader.
-    mutating func record(_ hint: LeaderHint, from endpoint: EndpointIndex, in pool: borrowing ConnectionPool) {
+    mutating func record(_ hint: LeaderHint, from endpoint: EndpointIndex, in pool: ConnectionPool) {
         if let outage = hint.outage {
             hasOutageReport = true
             return record(
@@ -111,7 +111,7 @@ struct EndpointFailures: Sendable {
     /// Records the end of a connection or a dial.
     /// - Parameter failure: Nil if the client has closed the connection without a fault of the node.
     mutating func recordEnd(
-        of endpoint: EndpointIndex, because failure: EndpointFailure?, in pool: borrowing ConnectionPool,
+        of endpoint: EndpointIndex, because failure: EndpointFailure?, in pool: ConnectionPool,
         now: MonotonicTime
     ) {
         // An endpoint that has led to a node before only has an outage. Its proxy may answer meanwhile.
@@ -127,7 +127,7 @@ struct EndpointFailures: Sendable {
     }
 
     /// Records that a node has accepted the client. The failures of other dials of the same address are over.
-    mutating func recordAcceptance(by endpoint: EndpointIndex, in pool: borrowing ConnectionPool) {
+    mutating func recordAcceptance(by endpoint: EndpointIndex, in pool: ConnectionPool) {
         for lane in pool.indices where pool.isFurtherLane(lane) { entries.removeAll { $0.endpoint == lane } }
         refusals.recordAcceptance(by: endpoint)
     }

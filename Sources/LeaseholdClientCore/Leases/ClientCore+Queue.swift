@@ -127,7 +127,7 @@ extension ClientCore {
         guard let request = waitingAcquire(of: lease), let acquire = requests[request].acquire else { return }
         switch status {
         case .waiting(let position):
-            requests[request].acquire?.recordPosition(position)
+            requests[request].acquire.modify { $0.recordPosition(position) }
             leases.recordWaiting(lease, sentAt: sentAt, &context)
         case .holding where granted != nil && granted?.record == nil:
             // The answer had no room for the record.
@@ -167,8 +167,8 @@ extension ClientCore {
             cluster.recordCallerClaim(until: end)
             return complete(request, with: .done(.acquired(result)))
         }
-        _ = requests[request].acquire?.leaveQueue()
-        requests[request].acquire?.passReservationToLease()
+        requests[request].acquire.modify { $0.leaveQueue() }
+        requests[request].acquire.modify { $0.passReservationToLease() }
         leases.grant(lease, ManagedLease.Grant(token: token, heldUntil: end), sentAt: sentAt, &context)
         result.lease = leases.handle(lease)
         complete(request, with: .done(.acquired(result)))
@@ -213,8 +213,9 @@ extension ClientCore {
 
     /// Stops renewing the claim of an acquire that is no longer queued.
     mutating func leaveQueue(_ request: RequestIndex) {
-        guard let claim = requests[request].acquire?.leaveQueue(), let lease = leases.index(of: claim) else { return }
-        leases.removeWaiting(lease)
+        guard let acquire = requests[request].acquire, let claim = acquire.claim else { return }
+        requests[request].acquire.modify { $0.leaveQueue() }
+        if let lease = leases.index(of: claim) { leases.removeWaiting(lease) }
     }
 
     /// Ends a claim that the caller has released or cancelled.

@@ -312,7 +312,7 @@ struct LeaseTable: Sendable {
     private mutating func extend(_ index: LeaseIndex, until time: MonotonicTime) {
         let end = Swift.max(leases[index].expiresAt, time)
         leases[index].expiresAt = end
-        leases[index].grant?.heldUntil = end
+        leases[index].grant.modify { $0.heldUntil = end }
     }
 
     // MARK: Transfers
@@ -321,7 +321,7 @@ struct LeaseTable: Sendable {
     mutating func beginTransfer(of index: LeaseIndex, to successor: ClaimID, now: MonotonicTime) {
         assert(leases[index].isManaged && leases[index].successor == nil, "only a held lease is transferred")
         leases[index].phase = .transferring(to: successor)
-        leases[index].grant?.heldUntil = now
+        leases[index].grant.modify { $0.heldUntil = now }
     }
 
     /// Renews a lease whose transfer has failed. It is held again when that renewal is confirmed.
@@ -354,7 +354,7 @@ struct LeaseTable: Sendable {
     /// - Returns: False if that has happened too often.
     mutating func renewAfterLateGrant(_ index: LeaseIndex, now: MonotonicTime) -> Bool {
         guard let lateGrants = leases[index].waiter?.lateGrants, lateGrants < Self.maxLateGrants else { return false }
-        leases[index].waiter?.lateGrants += 1
+        leases[index].waiter.modify { $0.lateGrants += 1 }
         renewNow(index, now: now)
         return true
     }
@@ -365,7 +365,7 @@ struct LeaseTable: Sendable {
             return assertionFailure("a held lease never returns to the queue")
         }
         leases[index].expiresAt = Swift.max(leases[index].expiresAt, sentAt + leases[index].ttl)
-        leases[index].waiter?.extendedAt = Swift.max(waiter.extendedAt ?? sentAt, sentAt)
+        leases[index].waiter.modify { $0.extendedAt = Swift.max(waiter.extendedAt ?? sentAt, sentAt) }
         // After the end of the wait, each such answer counts as a failure, so that the pauses grow.
         let isWaitOver = waiter.waitEndsAt.map { context.now >= $0 } ?? false
         if !isWaitOver { leases[index].failures = 0 }

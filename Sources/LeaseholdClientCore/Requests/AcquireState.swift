@@ -47,6 +47,14 @@ struct AcquireState: Sendable {
 
     var isResuming: Bool { if case .resuming = place { true } else { false } }
 
+    /// The claim that is renewed for the acquire: a queued one, or a previous one.
+    var claim: LeaseHandle? {
+        switch place {
+        case .notQueued: nil
+        case .resuming(let claim), .queued(let claim): claim
+        }
+    }
+
     /// The claim in the queue. Nil while a previous claim is being resumed.
     var queuedClaim: LeaseHandle? { if case .queued(let claim) = place { claim } else { nil } }
 
@@ -76,13 +84,7 @@ struct AcquireState: Sendable {
 
     mutating func recordPosition(_ position: UInt32) { lastPosition = Int(position) }
 
-    /// Leaves the queue. Returns the claim that was renewed for the acquire, if there was one.
-    mutating func leaveQueue() -> LeaseHandle? {
-        switch exchange(&place, with: .notQueued) {
-        case .notQueued: nil
-        case .resuming(let claim), .queued(let claim): claim
-        }
-    }
+    mutating func leaveQueue() { place = .notQueued }
 
     /// Hands the reservation to the lease that was granted.
     mutating func passReservationToLease() {

@@ -55,7 +55,7 @@ extension ClientCore {
         guard result.heldUntil > context.now else { return retryLateGrant(request) }
         let grant = ManagedLease.Grant(token: token, heldUntil: result.heldUntil)
         result.lease = leases.addHeld(claim, grant, ttl: ttl, sentAt: sentAt, &context)
-        requests[request].acquire?.passReservationToLease()
+        requests[request].acquire.modify { $0.passReservationToLease() }
         complete(request, with: .done(.acquired(result)))
     }
 
@@ -79,9 +79,11 @@ extension ClientCore {
     /// Checks the token of a managed lease. After a rollback, fails the acquire, releases its claim and returns false.
     mutating func acceptToken(_ token: FencingToken, of claim: ClaimReference, grantedTo request: RequestIndex) -> Bool
     {
-        let floor = requests[request].acquire?.tokenFloor
-        guard let rollback = cluster.rollbackDetector.recordGrant(token, floor: floor) else { return true }
-        if case .acquire(let acquire) = requests[request].message.command { releaseUnused(claim, ttl: acquire.ttl) }
+        let acquire = requests[request].acquire
+        guard let rollback = cluster.rollbackDetector.recordGrant(token, floor: acquire?.tokenFloor) else {
+            return true
+        }
+        if case .acquire(let command) = requests[request].message.command { releaseUnused(claim, ttl: command.ttl) }
         complete(request, with: .notDone(.rolledBack(rollback)))
         return false
     }

@@ -128,11 +128,15 @@ extension ClientCore {
     /// Tells the ``LeaderDemand`` that a request waits, so that the client searches for the leader if that takes too long.
     private mutating func recordDemand(of request: RequestIndex) {
         guard !requests[request].target.isPinned else { return }
-        let deadline = Swift.min(requests[request].deadline, requests[request].renewal?.neededBy ?? .never)
-        let isManagedRenewal = requests[request].kind == .managedRenewal
+        var deadline = requests[request].deadline
+        var shortestWait = Nanoseconds.zero
+        if let renewal = requests[request].renewal {
+            deadline = Swift.min(deadline, renewal.neededBy)
+            shortestWait = requests[request].attempts.timeout
+        }
+        let needsLeader = requests[request].target == .leader
         connections.demand.recordWait(
-            until: deadline, atLeast: isManagedRenewal ? requests[request].attempts.timeout : .zero,
-            needsLeader: requests[request].target == .leader, now: context.now)
+            until: deadline, atLeast: shortestWait, needsLeader: needsLeader, now: context.now)
     }
 
     /// Whether a request must not be sent yet, because the survey has not passed.
@@ -207,16 +211,16 @@ extension ClientCore {
     /// Fails a managed acquire before its first attempt if the cluster was rolled back. Otherwise records the token that its
     /// grant must exceed.
     private mutating func passRollbackCheck(_ request: RequestIndex) -> Bool {
-        guard requests[request].acquire?.isManaged == true, requests[request].attempts.firstSentAt == nil else {
-            return true
-        }
+        guard let acquire = requests[request].acquire, acquire.isManaged else { return true }
+        guard requests[request].attempts.firstSentAt == nil else { return true }
         if let rollback = cluster.rollbackDetector.rollback {
             // A ping reveals if the node has stopped. Only then does the client reconnect, and find the restored cluster.
             connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
             complete(request, with: .notDone(.rolledBack(rollback)))
             return false
         }
-        requests[request].acquire?.setTokenFloor(cluster.rollbackDetector.highestToken)
+        let floor = cluster.rollbackDetector.highestToken
+        requests[request].acquire.modify { $0.setTokenFloor(floor) }
         return true
     }
 
@@ -269,7 +273,8 @@ extension ClientCore {
         }
         guard requests[request].kind == .managedRenewal else { return true }
         let identity = connections.identity(at: route.endpoint)
-        guard requests[request].renewal?.selectItems(in: &leases, identity: identity, now: context.now) == true else {
+        requests[request].renewal.modify { $0.selectItems(in: &leases, identity: identity, now: context.now) }
+        guard !leases.renewalItems.isEmpty else {
             requests.remove(request)
             return false
         }

@@ -81,7 +81,7 @@ extension ClientCore {
         _ acquire: Acquire, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let request = try self.acquire(acquire, isManaged: false, timeout: timeout, now: now)
-        if let index = requests.index(of: request) { requests[index].acquire?.letCompleteInQueue() }
+        if let index = requests.index(of: request) { requests[index].acquire.modify { $0.letCompleteInQueue() } }
         return request
     }
 
@@ -163,7 +163,7 @@ extension ClientCore {
             endLocally(lease, .cancelled)
         }
         for other in requests.indices where requests.isActive(other) && requests[other].message.id == cancel.target {
-            if requests[other].message.callerID == nil { requests[other].acquire?.cancel() }
+            if requests[other].message.callerID == nil { requests[other].acquire.modify { $0.cancel() } }
         }
         return requests.handle(request)
     }
@@ -216,7 +216,7 @@ extension ClientCore {
             requests[index].message.id == nil
         else { return }
         requests[index].message.setCallerID(id)
-        requests[index].acquire?.letCompleteInQueue()
+        requests[index].acquire.modify { $0.letCompleteInQueue() }
     }
 
     /// The number of requests in flight, with queued acquires, and with acquires that are being cancelled.

@@ -41,9 +41,7 @@ struct PendingRequest: Sendable {
     var isUrgentCommand: Bool { kind == .managedRenewal || message.traits?.priority == .urgent }
 
     /// Whether the request ignores the retry budget and the circuit breaker, because it is urgent.
-    var isExemptFromLimits: Bool {
-        message.operation == .command ? isUrgentCommand : message.isUrgentRead
-    }
+    var isExemptFromLimits: Bool { isUrgentCommand || message.isUrgentRead }
 
     /// Prepares the row for another request.
     mutating func reset(
@@ -84,11 +82,8 @@ struct RenewalState: Sendable {
     private(set) var followsFailure = false
 
     /// Creates a renewal without leases.
-    /// - Parameter buffer: The list of an earlier renewal, whose memory is reused.
-    init(reusing buffer: consuming [LeaseHandle]) {
-        leases = buffer
-        leases.removeAll(keepingCapacity: true)
-    }
+    /// - Parameter emptyList: The cleared list of an earlier renewal, whose memory is reused.
+    init(reusing emptyList: [LeaseHandle]) { leases = emptyList }
 
     var isFull: Bool { leases.count >= ClientLimits.claimsPerRenewal }
 
@@ -99,10 +94,9 @@ struct RenewalState: Sendable {
         if due.followsFailure { followsFailure = true }
     }
 
-    /// Lets the table choose the items to send, which it may reorder and leave out. Returns false if no lease is left.
-    mutating func selectItems(in table: inout LeaseTable, identity: String, now: MonotonicTime) -> Bool {
+    /// Lets the table choose the items to send, which it may reorder and leave out.
+    mutating func selectItems(in table: inout LeaseTable, identity: String, now: MonotonicTime) {
         table.selectRenewalItems(from: &leases, identity: identity, now: now)
-        return !leases.isEmpty
     }
 }
 

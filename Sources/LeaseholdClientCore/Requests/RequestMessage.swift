@@ -23,6 +23,8 @@ struct RequestMessage: Sendable {
     private(set) var command: Command.Operation?
     private(set) var traits: CommandTraits?
     private(set) var body: [UInt8] = []
+    /// Whether the message is a read that nodes serve beyond their limits for others.
+    private(set) var isUrgentRead = false
 
     /// The ID of the command, from its first attempt on.
     private(set) var id: RequestID?
@@ -48,9 +50,6 @@ struct RequestMessage: Sendable {
 
     /// Whether the caller has chosen the number and the log time. A caller with only a key leaves both to the client.
     var isNumberedByCaller: Bool { callerID.map { !$0.isKey } ?? false }
-
-    /// Whether the message is a read that nodes serve beyond their limits for others.
-    var isUrgentRead: Bool { unsafe operation.isUrgent(body.span.bytes) }
 
     // MARK: Content
 
@@ -84,6 +83,7 @@ struct RequestMessage: Sendable {
     mutating func editBody(_ edit: (inout [UInt8]) -> Void) {
         assert(command == nil, "a command is encoded when it is sent")
         edit(&body)
+        isUrgentRead = unsafe operation != .command && operation.isUrgent(body.span.bytes)
     }
 
     /// Frees the memory of the command, whose request has ended.
@@ -141,8 +141,8 @@ struct RequestMessage: Sendable {
 
     /// Lets the lowest unanswered number pass this command, because no attempt of it will be sent again. The cluster then
     /// refuses an attempt that is still on its way.
-    func markAnswered(in sequences: inout SequenceWindow) {
-        if let cancelledSequence { sequences.markAnswered(cancelledSequence) }
+    mutating func markAnswered(in sequences: inout SequenceWindow) {
+        if let cancelledSequence = cancelledSequence.take() { sequences.markAnswered(cancelledSequence) }
         if let ownSequence { sequences.markAnswered(ownSequence) }
     }
 

@@ -177,7 +177,9 @@ struct RequestTable: Sendable {
         let index = takeFreeRow()
         occupy(index, .managedRenewal, timeout: .zero, now: now)
         managedRenewalCount += 1
-        requests[index].renewal = RenewalState(reusing: spareLeaseLists.popLast() ?? [])
+        var leases = spareLeaseLists.popLast() ?? []
+        leases.removeAll(keepingCapacity: true)
+        requests[index].renewal = RenewalState(reusing: leases)
         requests[index].attempts.setTimeout(.max)
         enter(.ready, index, until: now + configuration.attemptTimeout)
         readyQueue.append(handle(index))
@@ -188,7 +190,7 @@ struct RequestTable: Sendable {
     mutating func add(_ due: DueRenewal, to index: RequestIndex, now: MonotonicTime) {
         assert(
             requests[index].kind == .managedRenewal && requests[index].phase == .ready, "the renewal was not sent yet")
-        requests[index].renewal?.add(due)
+        requests[index].renewal.modify { $0.add(due) }
         let attemptTimeout = Swift.min(requests[index].attempts.timeout, due.attemptTimeout)
         requests[index].attempts.setTimeout(attemptTimeout)
         requests[index].lifecycle.deadline = Swift.max(requests[index].deadline, due.expiresAt)
@@ -273,8 +275,8 @@ struct RequestTable: Sendable {
     /// Lets an acquire wait, because the cluster has queued its claim. Call ``recordWaitEnd(of:for:now:)`` before.
     mutating func enqueue(_ index: RequestIndex, claim: LeaseHandle, position: UInt32) {
         assert(requests[index].acquire?.mayWait == true, "only an acquire that may wait is queued")
-        requests[index].acquire?.enter(.queued(claim))
-        requests[index].acquire?.recordPosition(position)
+        requests[index].acquire.modify { $0.enter(.queued(claim)) }
+        requests[index].acquire.modify { $0.recordPosition(position) }
         requests[index].message.recordQueued(in: &sequences)
         requests[index].attempts.discardInFlight()
         let waitEnd = requests[index].acquire?.waitEnd?.latest
@@ -285,14 +287,14 @@ struct RequestTable: Sendable {
     /// Lets a new acquire wait until a renewal has shown whether a previous claim still holds the lease.
     mutating func resume(_ index: RequestIndex, claim: LeaseHandle) {
         assert(requests[index].kind == .acquire && requests[index].message.id == nil, "the acquire was not sent yet")
-        requests[index].acquire?.enter(.resuming(claim))
+        requests[index].acquire.modify { $0.enter(.resuming(claim)) }
         enter(.queued, index, until: requests[index].deadline)
     }
 
     /// Records when the limited wait of an acquire ends, unless that is known.
     mutating func recordWaitEnd(of index: RequestIndex, for wait: Wait, now: MonotonicTime) {
         let submittedAt = requests[index].deadline - requests[index].lifecycle.timeout
-        requests[index].acquire?.setWaitEnd(for: wait, submittedAt: submittedAt, now: now)
+        requests[index].acquire.modify { $0.setWaitEnd(for: wait, submittedAt: submittedAt, now: now) }
     }
 
     /// Sends an acquire again under a new ID, because its claim has ended without a grant.
@@ -356,7 +358,7 @@ struct RequestTable: Sendable {
         assert(isActive(index), "a request ends once")
         setPhase(.free, index)
         count -= 1
-        if requests[index].acquire?.mayWait == true { waitingAcquireCount -= 1 }
+        if let acquire = requests[index].acquire.take(), acquire.mayWait { waitingAcquireCount -= 1 }
         if let renewal = requests[index].renewal.take() {
             managedRenewalCount -= 1
             spareLeaseLists.append(renewal.leases)
@@ -457,7 +459,7 @@ struct RequestTable: Sendable {
         return kept == counted ? nil : "the requests \(counted) are counted as \(kept)"
     }
 
-    private func brokenInvariant(of request: borrowing PendingRequest) -> String? {
+    private func brokenInvariant(of request: PendingRequest) -> String? {
         if request.lifecycle.phaseEndsAt < nextDeadline { return "ends its phase before \(nextDeadline)" }
         if (request.kind == .acquire) != (request.acquire != nil) { return "has the wrong parts for an acquire" }
         if (request.kind == .managedRenewal) != (request.renewal != nil) { return "has the wrong parts for a renewal" }

@@ -20,12 +20,13 @@ private enum Reminder {
 
         Copy each folder to its machine, including the folders of clients and administrators.
         Then wait until every node has logged certificate_loaded.
+        If you are replacing the CA, finish with leasehold cert drop-old-ca.
 
         """
     static let afterAddedAuthority = """
         1. Copy each folder to its machine, and wait until every node has logged certificate_loaded.
         2. Copy ca.crt to clients with credentials, Prometheus, proxies and load balancers.
-        3. Run leasehold cert renew.
+        3. Run leasehold cert renew with this folder.
 
         """
     static let afterDroppedAuthority = """

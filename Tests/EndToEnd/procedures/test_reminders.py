@@ -10,7 +10,9 @@ def test_certificate_commands_name_the_next_steps(stage):
     assert "targets of Prometheus" in line.table("cert", "node", certs, "d.example")
     assert "Prometheus" not in line.table("cert", "client", certs, "worker")
     assert "ca.crt to clients with credentials, Prometheus" in line.table("cert", "add-ca", certs)
-    assert "folders of clients" in line.table("cert", "renew", certs)
+    renewed = line.table("cert", "renew", certs)
+    assert "folders of clients" in renewed
+    assert "drop-old-ca" in renewed
     assert "ca.crt to clients with credentials, Prometheus" in line.table("cert", "drop-old-ca", certs)
 
 

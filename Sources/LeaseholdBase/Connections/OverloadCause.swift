@@ -30,7 +30,7 @@ struct ReadShares: Sendable {
     private(set) var total = 0
     private var attributed = 0
     /// No result depends on the order of the entries.
-    private var counts: [Identity: Int] = [:]
+    private var readCounts: [Identity: Int] = [:]
     private var busiest: Identity?
     private var highestCount = 0
     private var secondHighestCount = 0
@@ -46,8 +46,8 @@ struct ReadShares: Sendable {
 
     /// Names the sender of one of the reads that were added.
     mutating func attributeRead(to identity: Identity) {
-        let count = counts[identity, default: 0] + 1
-        counts[identity] = count
+        let count = readCounts[identity, default: 0] + 1
+        readCounts[identity] = count
         attributed += 1
         if identity == busiest {
             highestCount = count
@@ -62,7 +62,7 @@ struct ReadShares: Sendable {
     /// Halves the weight of all reads so far, and forgets the identities with only one.
     /// - Complexity: O(identities).
     mutating func halve() {
-        counts = counts.compactMapValues { $0 > 1 ? $0 / 2 : nil }
+        readCounts = readCounts.compactMapValues { $0 > 1 ? $0 / 2 : nil }
         total /= 2
         attributed /= 2
         highestCount /= 2

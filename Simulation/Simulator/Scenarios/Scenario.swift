@@ -39,6 +39,10 @@ package struct Scenario: Codable, Hashable, Sendable {
             }
         }
 
+        var isPartition: Bool { self == .partition || self == .oneWayPartition }
+
+        var isOfNetwork: Bool { isPartition || self == .lostPackets || self == .delayedPackets }
+
         var stopsProcess: Bool { [.crash, .restart, .pause, .lostDisk].contains(self) }
 
         var appliesToClients: Bool { ![.restart, .slowDisk, .hungDisk, .fullDisk, .lostDisk].contains(self) }
@@ -66,6 +70,8 @@ package struct Scenario: Codable, Hashable, Sendable {
     static let setupTime = 2_000
     static let maxDuration = 600_000
 
+    /// The name of the file, without its folder and extension.
+    package var name = ""
     package var about = ""
     package var nodes = 3
     package var clients = [Client(name: "client 1"), Client(name: "client 2")]

@@ -86,15 +86,12 @@ final class ScenarioScene {
 
     private func beginFault(_ position: Int) throws(Obstacle) {
         let step = scenario.steps[position]
-        let namedOthers = try find(step.others.filter { $0 != .follower }, besides: [])
-        let targets = try find(step.targets, besides: namedOthers)
-        let others = try find(step.others, besides: targets).filter { !targets.contains($0) }
-        let isOfNetwork = ["partitions", "packets"].contains(step.kind.faultKind.category)
-        let lacksOtherSide = step.others.isEmpty ? targets.count == world.processes.count : others.isEmpty
-        if isOfNetwork, lacksOtherSide { throw Obstacle(reason: "no process is left for the other side") }
-        for target in targets where !isOfNetwork { try checkIsUnaffected(world.processes[target], by: step.kind) }
+        let (targets, others) = try findSides(of: step)
+        for target in targets where !step.kind.isOfNetwork {
+            try checkIsUnaffected(world.processes[target], by: step.kind)
+        }
 
-        let otherSide = others.isEmpty ? "all others" : names(of: others)
+        let otherSide = step.others.isEmpty ? nil : names(of: others)
         let beginning = step.sentences(about: names(of: targets, withRoles: true), others: otherSide).beginning
         let end = step.sentences(about: names(of: targets), others: otherSide).end
         tell(beginning, isFault: true)
@@ -156,6 +153,24 @@ final class ScenarioScene {
         clients.filter { $0.plan.lease == lease }.compactMap { client in
             client.token(at: world.now).map { (client, $0) }
         }
+    }
+
+    /// The targets of a fault, and the other side if it is a fault of the network.
+    ///
+    /// Losses and delays affect each link between a target and another process of the other side, so a process can be
+    /// on both sides. In a partition, such a process stays on the smaller side, which has named it more specifically.
+    private func findSides(of step: Scenario.Step) throws(Obstacle) -> (targets: [Int], others: [Int]) {
+        let namedOthers = try find(step.others.filter { $0 != .follower }, besides: [])
+        var targets = try find(step.targets, besides: namedOthers)
+        guard step.kind.isOfNetwork else { return (targets, []) }
+        var others = step.others.isEmpty ? Array(world.processes.indices) : try find(step.others, besides: targets)
+        if step.kind.isPartition, others.count < targets.count {
+            targets.removeAll(where: others.contains)
+        } else if step.kind.isPartition || targets.count == 1 {
+            others.removeAll(where: targets.contains)
+        }
+        guard !others.isEmpty else { throw Obstacle(reason: "no process is left for the other side") }
+        return (targets, others)
     }
 
     private func find(_ targets: [Scenario.Target], besides taken: [Int]) throws(Obstacle) -> [Int] {

@@ -35,20 +35,17 @@ package func roundedSeconds(_ milliseconds: Int) -> String {
 
 extension Scenario.Step {
     /// The sentences for the beginning and the end of the fault.
-    func sentences(about who: String, others: String) -> (beginning: String, end: String) {
-        switch kind {
-        case .partition: ("a partition cuts \(who) off from \(others)", "the partition of \(who) heals")
-        case .oneWayPartition: ("no packet gets from \(who) to \(others)", "packets from \(who) arrive again")
+    /// - Parameter others: The other side of a network fault, or nil if the file names none.
+    func sentences(about who: String, others: String?) -> (beginning: String, end: String) {
+        let otherSide = others ?? "all others"
+        let links = others.map { "on the links of \(who) to \($0)" } ?? "on all links of \(who)"
+        return switch kind {
+        case .partition: ("a partition cuts \(who) off from \(otherSide)", "the partition of \(who) heals")
+        case .oneWayPartition: ("no packet gets from \(who) to \(otherSide)", "packets from \(who) arrive again")
         case .lostPackets:
-            (
-                "\(Double(strength) / 100) % of the packets between \(who) and \(others) are lost",
-                "packets of \(who) are no longer lost"
-            )
+            ("\(links), \(Double(strength) / 100) % of the packets are lost", "packets of \(who) are no longer lost")
         case .delayedPackets:
-            (
-                "packets between \(who) and \(others) are delayed by up to \(strength) ms",
-                "packets of \(who) are no longer delayed"
-            )
+            ("\(links), packets are delayed by up to \(strength) ms", "packets of \(who) are no longer delayed")
         case .crash: ("a crash ends \(who)", "the operator starts \(who) again")
         case .restart: ("the operator stops \(who)", "the operator starts \(who) again")
         case .pause: ("a pause freezes \(who)", "the pause of \(who) ends")

@@ -34,10 +34,10 @@ extension World {
         let (count, state) = (network.nextPacketNumber(on: path), network.paths[path])
         statistics.packets += 1
         let isStream = network.links[link].isStream
-        let isLostOnce =
+        let isLost =
             state.blocks == 0 && state.loss > 0 && choices.below(10_000, .loss, process, other, count) < state.loss
-        if state.lossyBlocks > 0 || isLostOnce { statistics.lostPackets += 1 }
-        if !isStream, state.lossyBlocks > 0 || isLostOnce {
+        if state.lossyBlocks > 0 || isLost { statistics.lostPackets += 1 }
+        if !isStream, state.lossyBlocks > 0 || isLost {
             record(.lost, process, other) { PacketDescription.describe(in: bytes) }
             return
         }
@@ -53,8 +53,7 @@ extension World {
         }
         var arrival =
             max(now, state.cloggedUntil, processes[process].busyUntil) + packetDelay(process, other, count, state)
-        // The packet is lost once and retransmitted.
-        if isLostOnce { arrival += 200_000_000 + UInt64(slowdown?.roundTrip ?? 0) * 1_000_000 }
+        if isLost { arrival += retransmissionDelay(process, other, count, state) }
         let overtakes =
             !isStream && state.reordering > 0
             && choices.below(10_000, .reordering, process, other, count) < state.reordering
@@ -74,6 +73,23 @@ extension World {
         if keepsPacketsForReplay {
             replayEarlierPacket(link, toward, sent, state, choices.bits(.replay, process, other, count))
         }
+    }
+
+    /// How long a lost packet of a stream waits until a retransmission gets through.
+    ///
+    /// A scenario must predict real outcomes. So its retransmissions are lost too, and each one doubles the timeout
+    /// (RFC 6298, section 5.5), until the ninth arrives after 102 s. In other runs, the first retransmission arrives.
+    private func retransmissionDelay(_ from: Int, _ to: Int, _ count: UInt64, _ state: PathState) -> UInt64 {
+        var timeout = 200_000_000 + UInt64(slowdown?.roundTrip ?? 0) * 1_000_000
+        var delay = timeout
+        guard plan.scenario != nil else { return delay }
+        var random = choices.randomSource(.loss, from, to, count)
+        for _ in 2...9 {
+            guard random.chance(state.loss, in: 10_000) else { break }
+            timeout *= 2
+            delay += timeout
+        }
+        return delay
     }
 
     /// Sometimes splits a packet, so that the reader gets partial frames.

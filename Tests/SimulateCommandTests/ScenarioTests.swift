@@ -51,6 +51,44 @@ final class ScenarioTests: XCTestCase {
         XCTAssertEqual(report.story?.lines.count { $0.text.hasPrefix("client 1 holds") }, 2)
     }
 
+    func testDelayOfAllNodesAffectsTheLinksBetweenThem() throws {
+        for otherSide in ["", #", "with": "nodes""#] {
+            let fault = #"{"at": "2s", "delayed-packets": "nodes", "up-to": "10s"\#(otherSide)}"#
+            assertContains(ScenarioReport.lines(of: try run(fault, duration: "5s")).joined(), "steps down")
+        }
+    }
+
+    func testProcessOnBothSidesOfAPartitionBelongsToTheSmallerSide() throws {
+        for (target, otherSide, targetCount) in [("nodes", "leader", 2), ("leader", "nodes", 1)] {
+            let fault = #"{"at": "2s", "partition": "\#(target)", "from": "\#(otherSide)"}"#
+            let report = try run(fault, duration: "4s")
+            XCTAssertEqual(report.story?.targets.map(\.count), [targetCount])
+            assertContains(ScenarioReport.lines(of: report).joined(), "steps down")
+        }
+    }
+
+    func testRetransmissionsAreLostTooAndBackOff() throws {
+        let recorder = TraceRecorder()
+        _ = try run(#"{"at": "2s", "lost-packets": "nodes", "share": "50%"}"#, duration: "5s", recorder: recorder)
+        let longestDelay = recorder.events.filter { $0.kind == .sent }.map(\.value).max() ?? 0
+        // One in 16 packets is lost four times, and then waits for 0.2 + 0.4 + 0.8 + 1.6 s.
+        XCTAssertGreaterThanOrEqual(longestDelay, 3_000_000_000)
+    }
+
+    func testTimelineHasTheNameTheStoryAndTheRefusedWrites() throws {
+        let clients = #"[{"ttl": "1s"}, {"ttl": "1s"}]"#
+        let faults = #"[{"at": "2s", "until": "4s", "pause": "holder"}]"#
+        var paused = try scenario(#"{"clients": \#(clients), "duration": "5s", "faults": \#(faults)}"#)
+        paused.name = "paused-holder"
+        let recorder = TraceRecorder()
+        let report = Run(Plan(paused, seed: 1)).run(recorder: recorder)
+        let timeline = TimelineBuilder.timeline(of: report, recorder: recorder, command: "")
+        XCTAssertEqual(timeline.title, "paused-holder, seed 1")
+        XCTAssertEqual(timeline.story?.lines.count(where: \.isFault), 2)
+        XCTAssertEqual(timeline.refusedWrites.map { $0[0] }, [3])
+        assertContains(4_000_000...4_010_000, timeline.refusedWrites.first?[1] ?? 0)
+    }
+
     func testPagesShowTheStoredStory() throws {
         let top = URL(fileURLWithPath: #filePath).appendingPathComponent("../../..").standardized
         func read(_ path: String) throws -> String {

@@ -110,6 +110,7 @@ final class ScenarioClient: CoreProcess {
             isHeld: isHeld && world.exclusion.isReliablyHeld(plan.lease, token, by: processIndex), label,
             &world.findings)
         guard world.fencedResources.rejectedWrites > rejectedBefore else { return }
+        world.record(.refusedWrite, processIndex, value: token.rawValue) { plan.lease }
         scene.countRefusedWrite(to: plan.lease)
         guard !exchange(&hasRefusedWrite, with: true) else { return }
         scene.tell("the resource refuses a write of \(label) with the old token \(token)")

@@ -24,6 +24,8 @@ package struct TraceEvent: Codable, Hashable, Sendable {
         case extendsHold
         /// A client no longer holds a lease. `text` is its name.
         case endsHold
+        /// A resource refused the write of a scenario's client. `text` is the name of the lease and `value` the token.
+        case refusedWrite
         /// A client sent a request or got an answer. `text` describes it.
         case client
         /// A fault began. `text` describes it and `value` is its number.

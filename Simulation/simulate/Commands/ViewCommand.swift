@@ -5,7 +5,8 @@ extension Subcommand {
     static let view = Subcommand(
         "view", parameters: ["FILE|SEED"],
         flags: [
-            .value("output", "FILE.html", "output file (default: SEED.html)"), .seed, .profile, .time, .timeout,
+            .value("output", "FILE.html", "output file (default: SEED.html, or the name of the scenario)"), .seed,
+            .profile, .time, .timeout,
         ] + Flag.plantedBugs,
         summary: "Writes an HTML page that shows a run: processes, terms, messages, faults, leases.",
         details: """
@@ -18,7 +19,7 @@ extension Subcommand {
         examples: ["simulate view 42 -o /tmp/42.html", "simulate view 42 --profile smoke -o /tmp/smoke.html"]
     ) { arguments throws(CommandError) in
         let job = try Job(anyRun: arguments).withPlantedBug(from: arguments)
-        let path = arguments.text("output") ?? "\(job.seed).html"
+        let path = arguments.text("output") ?? "\(job.plan?.scenario?.name ?? "\(job.seed)").html"
         try TextFile.checkWritable(path)
         Terminal.printError(job.title)
         let seen = try RecordedRun(of: job, arguments)

@@ -130,6 +130,7 @@ package struct FailureReport {
             case .holds: "holds \(event.text), token \(event.value)"
             case .extendsHold: "holds it until \(seconds(event.value))"
             case .endsHold: "no longer holds \(event.text)"
+            case .refusedWrite: "writes under \(event.text) with the old token \(event.value), and is refused"
             case .client: event.text
             case .faultBegan: "fault begins: \(event.text)"
             case .faultEnded: "fault #\(event.value) ends"

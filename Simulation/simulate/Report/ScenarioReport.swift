@@ -19,9 +19,15 @@ package enum ScenarioReport {
                 omitted, with: ["          … \(omitted.count) more lines; simulate view shows the whole run"])
         }
         let introduction = scenario.about.isEmpty ? [] : wrapped(scenario.about, indent: "", maxLines: 8) + [""]
-        guard story.obstacle == nil, report.verdict == .passed else { return introduction + events + [""] }
+        return introduction + events + [""] + conclusion(of: report)
+    }
+
+    /// The figures of each lease, and the verdict. A run that has failed or has met an obstacle has none.
+    static func conclusion(of report: Report) -> [String] {
+        guard let scenario = report.plan.scenario, let story = report.story else { return [] }
+        guard story.obstacle == nil, report.verdict == .passed else { return [] }
         let figures = story.leases.map { describe($0, duration: scenario.duration) }
-        return introduction + events + [""] + figures + verdict(breaching: story.breachedAssumptions)
+        return figures + verdict(breaching: story.breachedAssumptions)
     }
 
     /// The verdict of runs that have violated no property.

@@ -6,7 +6,7 @@ import Simulator
 /// A scenario, and the file that it was read from.
 struct ScenarioFile {
     private let path: String
-    private let scenario: Scenario
+    private var scenario: Scenario
 
     init(path: String) throws(CommandError) {
         self.path = path
@@ -23,6 +23,7 @@ struct ScenarioFile {
             let heading = "\(path) has \(formatCount(error.messages.count, "mistake")):"
             throw CommandError(([heading] + list).joined(separator: "\n"))
         }
+        scenario.name = URL(filePath: path).deletingPathExtension().lastPathComponent
     }
 
     func job(seed: UInt64) -> Job {

@@ -68,8 +68,8 @@ extension Page {
             hatch(left, right, top, bottom, colors.amber, 6);
             if (right - left > 70) {
               pen.fillStyle = colors.back;
-              pen.fillRect(Math.max(left, gutter) + 2, bottom - 14, 50, 13);
-              labelIn("paused", left, right, bottom - 7, colors.amber, "");
+              pen.fillRect(Math.max(left, gutter) + 2, top + 1, 50, 13);
+              labelIn("paused", left, right, top + 8, colors.amber, "");
             }
           }
         }
@@ -95,11 +95,12 @@ extension Page {
           for (let index = firstAt(lane.notes, 1, view.from); index < lane.notes.length; index++) {
             const [, at, text, kind] = lane.notes[index];
             if (at > view.to) break;
+            if (!noteKinds[kind].isShown) continue;
             if (view.name >= 0 && kind === 0 && !word(text).includes(run.names[view.name])) continue;
             const place = x(at);
             if (place - last < 2) continue;
             last = place;
-            pen.fillStyle = kind === 1 ? colors.amber : kind === 2 ? "#7c3aed" : colors.quiet;
+            pen.fillStyle = noteKinds[kind].color();
             pen.beginPath();
             pen.arc(place, y, 2.2, 0, 7);
             pen.fill();
@@ -125,6 +126,19 @@ extension Page {
           drawDown(lane);
           drawPaused(lane, lane.top + 5, lane.top + lane.height - 3);
           drawNotes(lane, lane.middle);
+          drawRefusedWrites(lane);
+        }
+
+        /// Draws a cross for each write, and a label after the last cross of a series.
+        function drawRefusedWrites(lane) {
+          pen.strokeStyle = colors.text;
+          pen.lineWidth = 2;
+          const places = lane.refusedWrites.map(row => x(row[1]));
+          places.forEach((place, index) => {
+            cross(place, lane.middle);
+            const next = places[index + 1] ?? view.width;
+            if (place >= gutter) labelIn("write refused", place + 4, next - 4, lane.middle, colors.text, "");
+          });
         }
 
         function drawOverlaps() {
@@ -188,17 +202,19 @@ extension Page {
             pen.lineTo(x1, y1);
             pen.stroke();
             pen.setLineDash([]);
-            pen.strokeStyle = colors.red;
-            pen.beginPath();
-            pen.moveTo(x1 - 4, y1 - 4);
-            pen.lineTo(x1 + 4, y1 + 4);
-            pen.moveTo(x1 - 4, y1 + 4);
-            pen.lineTo(x1 + 4, y1 - 4);
-            pen.stroke();
-            pen.strokeStyle = color;
+            cross(x1, y1);
             drawn.push([x0, y0, x1, y1, message, kind]);
           }
           pen.globalAlpha = 1;
+        }
+
+        function cross(x0, y0) {
+          pen.beginPath();
+          pen.moveTo(x0 - 4, y0 - 4);
+          pen.lineTo(x0 + 4, y0 + 4);
+          pen.moveTo(x0 - 4, y0 + 4);
+          pen.lineTo(x0 + 4, y0 - 4);
+          pen.stroke();
         }
 
         function arrow(x0, y0, x1, y1) {

@@ -15,7 +15,7 @@ extension Page {
         }
 
         function resize() {
-          view.width = document.documentElement.clientWidth;
+          view.width = document.getElementById("picture").clientWidth;
           fit(main, pen, view.width, height + 20);
           fit(overview, small, view.width, 40);
           draw();
@@ -46,6 +46,7 @@ extension Page {
           for (const lane of lanes) lane.isNode ? drawNode(lane) : drawClient(lane);
           drawMessages();
           drawOverlaps();
+          drawMarkedMoment();
           pen.restore();
           drawViolation();
           drawLabels();
@@ -123,7 +124,7 @@ extension Page {
             pen.fillStyle = fault.color;
             pen.fillRect(from, top, to - from, faultRow - 3);
             pen.globalAlpha = 1;
-            labelIn(fault.label, from, to, top + 6.5, "#ffffff", fault.label.split(" ")[0]);
+            labelIn(fault.label, from, to, top + 6.5, "#ffffff", fault.kind);
           }
         }
 

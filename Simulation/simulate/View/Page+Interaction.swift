@@ -64,6 +64,7 @@ extension Page {
             }
           };
           if (lane.isNode) nearTicks(lane.commits, row => `commits ${row[2]} at ${timeText(row[1], 1)}`);
+          nearTicks(lane.refusedWrites, row => `the resource of ${run.names[row[2]]} refuses the old token ${row[3]}`);
           nearTicks(lane.notes, row => `${timeText(row[1], 1)} ${word(row[2])}`);
         }
 
@@ -186,25 +187,21 @@ extension Page {
             label.append(mark, text);
             legend.append(label);
           };
-          const title = text => {
-            const bold = document.createElement("b");
-            bold.textContent = text;
-            legend.append(bold);
-          };
+          const title = text => legend.append(element("div", "", "break"), element("b", text));
           title("Nodes:");
-          add(termColor(1), "leader (thick; color by term)");
-          add(`repeating-linear-gradient(135deg, ${css("--back")} 0 2px, ${termColor(1, .5)} 2px 5px)`, "candidate");
-          add(termColor(1, .5), "follower (thin)");
+          add(termColor(2), "leader (thick; color by term)");
+          add(`repeating-linear-gradient(135deg, ${css("--back")} 0 2px, ${termColor(2, .5)} 2px 5px)`, "candidate");
+          add(termColor(2, .5), "follower (thin)");
           add(`repeating-linear-gradient(135deg, ${css("--hatch")} 0 2px, transparent 2px 5px)`, "down");
           add(`repeating-linear-gradient(135deg, ${css("--amber")} 0 2px, transparent 2px 5px)`, "paused");
           add(termlessTick(), "commit (tick)");
-          add("#7c3aed", "disk", null, "dot");
-          add(css("--amber"), "log message", null, "dot");
           title("Clients:");
           add(`linear-gradient(90deg, ${[0, 1, 2, 3].map(name => nameColor(name)).join(", ")})`,
             "holds a lease (color by name), with its token");
-          add(css("--red"), "two holders at once");
-          add(css("--quiet"), "request or answer", null, "dot");
+          if (run.overlaps.length) add(css("--red"), "two holders at once");
+          if (run.refusedWrites.length) legend.append(element("label", "\u2715 write refused by the resource"));
+          title("Events:");
+          for (const kind of noteKinds) add(kind.color(), kind.name, kind, "dot");
           title("Messages:");
           for (const kind of classes) if (kind.messages.length) add(kind.color[dark() ? 1 : 0], kind.name, kind);
           if (run.groups.length) title("Faults:");
@@ -226,10 +223,12 @@ extension Page {
           document.documentElement.dataset.theme =
             ["dark", "light"].includes(theme) ? theme : prefersDark ? "dark" : "light";
           const byId = id => document.getElementById(id);
-          const isFailed = run.verdict !== "passed";
+          const isUnchecked = ["beyond the guarantees", "incomplete"].includes(run.verdict);
+          const isFailed = run.verdict !== "passed" && !isUnchecked;
+          document.body.classList.toggle("unchecked", isUnchecked);
           document.body.classList.toggle("failed", isFailed);
           byId("verdict").textContent = (isFailed && run.violation ? "FAILED: " : "") + run.verdict.toUpperCase();
-          byId("title").textContent = `seed ${run.seed}, profile ${run.profile}`;
+          byId("title").textContent = run.title;
           byId("facts-of-run").textContent = run.size;
           byId("command").textContent = run.command;
           byId("hash").textContent = run.hash;
@@ -244,6 +243,7 @@ extension Page {
           const press = { whole, violation: toViolation, before: () => jump(-1), after: () => jump(1),
             out: () => zoom(2), in: () => zoom(.5), theme: turnTheme };
           for (const id in press) byId(id).addEventListener("click", press[id]);
+          if (run.story) showStory(run.story);
           makeLegend();
           resize();
           const [from, to] = ["from", "to"].map(name => Number.parseFloat(place.get(name)) * 1e6);

@@ -3,28 +3,39 @@ extension Page {
     static let model = #"""
         const gutter = 118, axis = 24, faultRow = 15;
         const classes = [
-          { name: "votes", test: /vote|timeout now/, color: ["#c2410c", "#fb923c"], most: 500 },
+          { name: "votes", test: /vote|timeout now/, color: ["#a16207", "#facc15"], most: 500, isShown: true },
           { name: "appends", test: /append/, color: ["#1d4ed8", "#6ea8fe"], most: 250 },
           { name: "acknowledgements", test: /accepted|rejected/, color: ["#6d28d9", "#b197fc"], most: 250 },
-          { name: "requests", test: /request/, color: ["#15803d", "#4ade80"], most: 300 },
-          { name: "answers", test: /answer|push/, color: ["#0f766e", "#2dd4bf"], most: 300 },
+          { name: "requests", test: /request/i, color: ["#15803d", "#4ade80"], most: 300 },
+          { name: "answers", test: /response|push|granted/, color: ["#0f766e", "#2dd4bf"], most: 300 },
           { name: "heartbeats", test: /heartbeat/, color: ["#64748b", "#94a3b8"], most: 150 },
           { name: "others", test: /./, color: ["#8b7355", "#c4a882"], most: 150 },
         ];
-        const groupColors = { packets: "#d97706", partitions: "#db2777", crashes: "#57606a", pauses: "#ca8a04",
+        // The dots on a lane, in the order of their sources.
+        const noteKinds = [
+          { name: "request or answer", color: () => css("--quiet") },
+          { name: "log message", color: () => css("--amber"), isShown: true },
+          { name: "disk", color: () => "#7c3aed" },
+        ];
+        // Routine events would hide the point of a run. But they may explain a violation.
+        for (const kind of [...classes, ...noteKinds]) kind.isShown ??= run.violationAt !== undefined;
+
+        // Red means a violation, so no other color comes near it.
+        const termHues = [250, 200, 220, 285, 185], nameHues = [150, 225, 85, 280, 190, 45];
+        const groupColors = { packets: "#92702a", partitions: "#4338ca", crashes: "#57606a", pauses: "#ca8a04",
           disks: "#7c3aed", clocks: "#0891b2", clients: "#65a30d", others: "#57606a" };
         const dark = () => document.documentElement.dataset.theme === "dark";
         const css = name => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
         const termColor = (term, alpha) =>
-          `hsla(${(term * 67 + 210) % 360}, ${dark() ? 60 : 58}%, ${dark() ? 58 : 50}%, ${alpha ?? 1})`;
+          `hsla(${termHues[term % termHues.length]}, ${dark() ? 60 : 58}%, ${dark() ? 58 : 44}%, ${alpha ?? 1})`;
         const nameColor = (name, alpha) =>
-          `hsla(${(name * 83 + 150) % 360}, 50%, ${dark() ? 52 : 46}%, ${alpha ?? 1})`;
+          `hsla(${nameHues[name % nameHues.length]}, 50%, ${dark() ? 52 : 46}%, ${alpha ?? 1})`;
         const word = index => index < 0 ? "" : run.words[index];
 
         // Messages by kind, in the order of sending.
         const wordClass = run.words.map(text => classes.findIndex(c => c.test.test(text)));
         let slowest = 0;
-        for (const c of classes) { c.messages = []; c.isShown = true; }
+        for (const c of classes) c.messages = [];
         for (const message of run.messages) {
           const c = wordClass[message[4]];
           classes[c < 0 ? classes.length - 1 : c].messages.push(message);
@@ -34,12 +45,13 @@ extension Page {
         // The contents of each lane in order of time.
         const lanes = run.lanes.map((label, place) => ({
           label, place, isNode: place < run.nodes, up: [], down: [], paused: [], roles: [], commits: [], holdings: [],
-          notes: [], faults: [], rows: [], top: 0, height: 0, middle: 0,
+          refusedWrites: [], notes: [], faults: [], rows: [], top: 0, height: 0, middle: 0,
         }));
         for (const row of run.up) lanes[row[0]].up.push(row);
         for (const row of run.paused) lanes[row[0]].paused.push(row);
         for (const row of run.roles) lanes[row[0]].roles.push(row);
         for (const row of run.commits) lanes[row[0]].commits.push(row);
+        for (const row of run.refusedWrites) lanes[row[0]].refusedWrites.push(row);
         for (const row of run.notes) lanes[row[0]].notes.push(row);
         for (const row of run.holdings) {
           const lane = lanes[row[0]];
@@ -62,8 +74,11 @@ extension Page {
           let row = faultEnds.findIndex(end => end <= from);
           if (row < 0) row = faultEnds.length;
           faultEnds[row] = Math.max(to, from + 1);
-          const fault = { number, from, to, text: word(text),
-            label: word(text).replace(/^#\d+ (\w+) at \d+ ms for \d+ ms: /, "$1 "), color: groupColors[run.groups[group]] || "#57606a", row };
+          // A fault of a plan is "#7 KIND at 1 ms for 2 ms: DETAILS", and one of a scenario is "KIND (SENTENCE)".
+          const summary = word(text).replace(/^#\d+ (\w+) at \d+ ms for \d+ ms: /, "$1 ");
+          const label = run.story ? summary.replace(/^\S+ \((.*)\)$/, "$1") : summary;
+          const fault = { number, from, to, text: word(text), label, kind: summary.split(" ")[0],
+            color: groupColors[run.groups[group]] || "#57606a", row };
           for (const place of struck) lanes[place].faults.push(fault);
           return fault;
         });
@@ -89,7 +104,7 @@ extension Page {
         moments.sort((a, b) => a - b);
 
         // The visible time in microseconds.
-        const view = { from: 0, to: run.end, name: -1, width: 1000, height };
+        const view = { from: 0, to: run.end, name: -1, marked: null, width: 1000, height };
         const span = () => view.to - view.from;
         const x = time => gutter + (time - view.from) / span() * (view.width - gutter);
         const timeAt = place => view.from + (place - gutter) / (view.width - gutter) * span();

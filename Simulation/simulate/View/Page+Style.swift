@@ -15,6 +15,7 @@ extension Page {
         h1 { font-size: 17px; margin: 0; }
         .badge { font-weight: 700; padding: 1px 9px; border-radius: 4px; color: #fff; background: var(--green); }
         :root[data-theme=dark] .badge { color: #0f1318; }
+        .unchecked .badge { background: var(--amber); }
         .failed .badge { background: var(--red); }
         .facts { margin: 6px 0 0; padding: 6px 10px; border-left: 4px solid var(--red);
           background: var(--redback); font-family: ui-monospace, "DejaVu Sans Mono", monospace; font-size: 12px; }
@@ -26,12 +27,23 @@ extension Page {
         button, select { font: inherit; color: inherit; background: var(--panel); border: 1px solid var(--line);
           border-radius: 4px; padding: 1px 8px; }
         button:hover { border-color: var(--quiet); }
-        .legend { display: flex; flex-wrap: wrap; gap: 2px 12px; padding: 0 14px 6px; font-size: 12px; }
+        .legend { display: flex; flex-wrap: wrap; gap: 1px 12px; padding: 6px 14px; font-size: 12px; }
         .legend label { display: inline-flex; gap: 4px; align-items: center; cursor: pointer; }
         .legend input { margin: 0; width: 11px; height: 11px; }
         .legend i { display: inline-block; width: 16px; height: 9px; border-radius: 2px; }
         .legend .dot { width: 6px; height: 6px; border-radius: 3px; }
-        .legend b { font-weight: 600; color: var(--quiet); }
+        .legend b { font-weight: 600; color: var(--quiet); width: 72px; }
+        .legend .break { flex-basis: 100%; }
+        #columns { display: flex; flex-wrap: wrap; align-items: flex-start; }
+        #picture { flex: 1000 1 640px; min-width: 0; }
+        #story { flex: 1 1 370px; padding: 0 14px 10px; max-height: 85vh; overflow-y: auto; }
+        #story p { margin: 0 0 8px; }
+        #story ol { list-style: none; margin: 0 0 8px; padding: 0; }
+        #story button { display: flex; gap: 10px; width: 100%; padding: 2px 4px; text-align: left; cursor: pointer;
+          border-color: transparent; background: none; }
+        #story button:hover { background: var(--panel); }
+        #story .quiet { flex: 0 0 48px; text-align: right; font-variant-numeric: tabular-nums; }
+        #story .fault { font-weight: 600; }
         canvas { display: block; width: 100%; touch-action: none; }
         #overview { height: 40px; cursor: pointer; border-top: 1px solid var(--line); }
         #main { cursor: grab; border-top: 1px solid var(--line); border-bottom: 1px solid var(--line); }
@@ -65,9 +77,14 @@ extension Page {
           <span class="quiet">wheel, + &minus; zoom &middot; drag, &larr; &rarr; pan &middot; N P next and previous election,
             crash or fault<span id="violation-key"> &middot; V violation</span> &middot; 0 whole run</span>
         </nav>
-        <div class="legend" id="legend"></div>
-        <canvas id="overview"></canvas>
-        <canvas id="main"></canvas>
+        <div id="columns">
+          <div id="picture">
+            <canvas id="overview"></canvas>
+            <canvas id="main"></canvas>
+            <div class="legend" id="legend"></div>
+          </div>
+          <aside id="story" hidden></aside>
+        </div>
         <details id="more"><summary>Report and statistics</summary><pre id="report"></pre></details>
         <div id="tip"></div>
         </body>

@@ -4,7 +4,7 @@ package enum Page {
     package static func text(_ timeline: Timeline) -> String {
         // The data must not contain a closing script tag. JSON allows escaped slashes.
         let data = JSONText.line(timeline).replacing("</", with: "<\\/")
-        let title = "\(timeline.verdict) - seed \(timeline.seed) \(timeline.profile)"
+        let title = "\(timeline.title) - \(timeline.verdict)"
         return """
             <!doctype html>
             <html lang="en">
@@ -24,6 +24,7 @@ package enum Page {
             \(drawing)
             \(bars)
             \(hovering)
+            \(story)
             \(interaction)
             </script>
             </html>

@@ -1,9 +1,19 @@
+package import Simulator
+
 /// The data of the HTML view: bars, arrows and marks. Times are in microseconds of true time.
 ///
 /// It uses arrays of numbers instead of objects, because a run has hundreds of thousands of events.
 package struct Timeline: Encodable, Sendable {
-    package var seed: String
-    package var profile: String
+    /// The text that the page shows beside the picture of a scenario.
+    package struct Story: Encodable, Sendable {
+        package var about: String
+        /// Their times are in milliseconds.
+        package var lines: [ScenarioStory.Line]
+        package var conclusion: [String]
+    }
+
+    package var title: String
+    package var story: Story?
     package var verdict: String
     package var hash: String
     package var command: String
@@ -42,6 +52,8 @@ package struct Timeline: Encodable, Sendable {
     package var holdings: [[Int]] = []
     /// Lease name, start, end and both lanes: when two clients held a lease at once.
     package var overlaps: [[Int]] = []
+    /// Lane, time, lease name, token: when a resource refused the write of a former holder.
+    package var refusedWrites: [[Int]] = []
     /// Lane, time, index of the text, source (0: the process, 1: log message, 2: disk).
     package var notes: [[Int]] = []
     /// All texts without duplicates.

@@ -57,7 +57,7 @@ package struct TimelineBuilder {
             : FailureReport(report, outcome: outcome, events: events, command: command).lines
         let nodes = plan.nodes
         timeline = Timeline(
-            seed: "\(plan.seed)", profile: plan.profile.rawValue, verdict: outcome.rawValue,
+            title: "seed \(plan.seed), profile \(plan.profile.rawValue)", verdict: outcome.rawValue,
             hash: Self.hashText(report), command: command,
             size: Self.size(report, faultCount: events.count { $0.kind == .faultBegan }), report: lines,
             violation: FailureReport.headline(report),
@@ -71,9 +71,11 @@ package struct TimelineBuilder {
             timeline.facts = contradiction.map { String($0.drop { $0 == " " }) }
         }
         timeline.violationLanes = FailureReport(report, events: [], command: "").involvedProcesses
-        guard let story else { return }
-        timeline.profile = "scenario"
-        timeline.report = ScenarioReport.lines(of: report) + (outcome == .passed ? [] : lines)
+        guard let story, let scenario = plan.scenario else { return }
+        timeline.title = "\(scenario.name), seed \(plan.seed)"
+        let conclusion = story.obstacle.map { [$0] } ?? ScenarioReport.conclusion(of: report)
+        timeline.story = Timeline.Story(about: scenario.about, lines: story.lines, conclusion: conclusion)
+        if outcome == .passed, story.obstacle != nil { timeline.verdict = "incomplete" }
         if outcome == .passed, !story.breachedAssumptions.isEmpty { timeline.verdict = "beyond the guarantees" }
     }
 
@@ -120,6 +122,7 @@ package struct TimelineBuilder {
                 open[index].to = value / 1_000
             }
         case .endsHold: endHold(lane, nameIndex(of: event.text), at: at)
+        case .refusedWrite: timeline.refusedWrites.append([lane, at, nameIndex(of: event.text), value])
         }
     }
 

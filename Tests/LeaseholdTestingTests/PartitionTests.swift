@@ -1,4 +1,5 @@
 import Leasehold
+import LeaseholdSystem
 import LeaseholdTesting
 import Synchronization
 import Testing
@@ -8,7 +9,7 @@ import Testing
 
     /// What the bodies of all workers do.
     private final class Bodies: Sendable {
-        private let state = Mutex<(owners: [Int: String], startCount: Int)>(([:], 0))
+        private let state = Monitor<(owners: [Int: String], startCount: Int)>(([:], 0))
 
         var startCount: Int { state.withLock { $0.startCount } }
 
@@ -115,7 +116,7 @@ import Testing
     @Test func bodyThatIgnoresAMoveHangsAndMeetsTheLossPolicy() async throws {
         let (client, other) = (cluster.client(holder: "slow"), cluster.client())
         let mayReturn = Signal<Void>()
-        let losses = Mutex<[TenureEndReason]>([])
+        let losses = Monitor<[TenureEndReason]>([])
         let startCount = Atomic(0)
         let policy = LossPolicy.notify(after: .seconds(1)) { loss in losses.withLock { $0.append(loss.reason) } }
         let task = Task {

@@ -1,10 +1,10 @@
-import Synchronization
+import LeaseholdSystem
 
 @testable import Leasehold
 
 /// Records the events of a client.
 final class Events: LeaseClient.EventHandler {
-    private let recorded = Mutex<[LeaseClient.Event]>([])
+    private let recorded = Monitor<[LeaseClient.Event]>([])
 
     func handle(_ event: LeaseClient.Event) { recorded.withLock { $0.append(event) } }
 

@@ -1,5 +1,5 @@
 import Foundation
-import Synchronization
+import LeaseholdSystem
 import Testing
 
 /// Runs the Swift library through seeded faults. `Tools/manual/testing.md` says what a seed repeats.

@@ -1,6 +1,6 @@
 import Leasehold
+import LeaseholdSystem
 import LeaseholdTesting
-import Synchronization
 
 /// The application in a run of the search. Its bodies check that valid tenures never overlap.
 final class SearchWorkload: Sendable {
@@ -14,7 +14,7 @@ final class SearchWorkload: Sendable {
 
     static let partitionCount = 3
 
-    let observations = Mutex(Observations())
+    let observations = Monitor(Observations())
     private let clock: InMemoryCluster.Clock
 
     init(clock: InMemoryCluster.Clock) { self.clock = clock }

@@ -9,12 +9,14 @@ import pytest
 from harness.access import check_gaps
 from harness.cluster import Cluster
 from harness.command_line import BENCH, CommandLine
+from harness.secure_cluster import SecureCluster
 from harness.timing import boot_time, milliseconds, say, wait_for
 
 LOG = 1 << 20
 #: The state remembers ended claims, so it grows with each operation. These write 7 MB of log, and leave 0.8 MB of state.
 ROUNDS, OPERATIONS = 5, 5000
 LEASES = 50
+VALUE_BYTES = 4096
 
 
 def size(directory, pattern="**/*"):
@@ -110,3 +112,23 @@ def test_killed_nodes_restart_from_snapshots_with_all_leases(stage):
         assert holders == [pair], f"holder of {name} after a restart of all nodes from snapshots"
     cluster.agree()
     wait_until_small(cluster.nodes.values())
+
+
+def test_snapshot_is_sent_over_tls_and_loaded_at_the_next_start(stage):
+    """A few large writes fill the log, so this test also suits the slow builds with sanitizers."""
+    cluster = SecureCluster(stage, snapshot_log=LOG, election_timeout="2s")
+    leader = cluster.start()
+    away = next(node for node in cluster.nodes.values() if node is not leader)
+    away.kill()
+    client = cluster.client(identity=b"admin/ana", timeout=30)
+    claim = client.acquire("updated", 3600)[0]
+    for _ in range(3 * LOG // VALUE_BYTES):
+        client.update(claim, "updated", os.urandom(VALUE_BYTES))
+    wait_until_small(cluster.running)
+
+    away.start()
+    away.await_log(" snapshot_installed ")
+    cluster.agree(30)
+    away.kill()
+    away.start()
+    cluster.agree(30)

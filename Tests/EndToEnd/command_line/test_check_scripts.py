@@ -57,6 +57,34 @@ def test_nightly_runs_one_of_its_two_lists(nightly):
     assert nightly(steps, "--release", release=["b"]) == (1, ["failed"])
 
 
+COMPLETE_SEARCH = "reached transfer\nFull statespace search for:\nState-vector 92 byte, depth reached 99, errors: 0\n"
+
+
+@pytest.mark.parametrize(
+    "output, verdict",
+    [
+        (COMPLETE_SEARCH, "no violation"),
+        ("error: max search depth too small\n" + COMPLETE_SEARCH, "cut short"),
+        ("pan: reached -DMEMLIM bound\nWarning: Search not completed\n" + COMPLETE_SEARCH, "cut short"),
+        (COMPLETE_SEARCH.replace("Full", "Bit"), "no exhaustive search"),
+        (COMPLETE_SEARCH.replace("transfer", "release"), "never reaches transfer"),
+        ("pan:1: assertion violated  !(validitiesOverlap) (at depth 9)\n", "validities overlap"),
+        ("pan:1: assertion violated - invalid array index (at depth 9)\n", "assertion violated - invalid array index"),
+    ],
+    ids=["complete", "depth", "memory", "bitstate", "event", "overlap", "other-error"],
+)
+def test_model_passes_only_after_a_complete_search(output, verdict):
+    assert runpy.run_path(TOP / "Tools/scripts/check-model")["verdict"](output, {"transfer"}).startswith(verdict)
+
+
+def test_model_names_only_code_that_exists():
+    dead_links = runpy.run_path(TOP / "Tools/scripts/check-model")["dead_links"]
+    assert dead_links("/* Code: Raft/Log/LogClock.swift LogClock rewind\n * Code: Raft/Gone.swift advance */") == [
+        "Sources/Raft/Log/LogClock.swift does not declare rewind",
+        "Sources/Raft/Gone.swift does not exist",
+    ]
+
+
 def test_each_group_of_nightly_tests_has_a_step():
     script = runpy.run_path(TOP / "Tools/scripts/nightly")
     for step, paths in script["TESTS_OF_STEP"].items():

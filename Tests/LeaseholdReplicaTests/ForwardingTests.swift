@@ -121,6 +121,21 @@ final class ForwardingTests: XCTestCase {
         try ForwardedRequest(decoding: sent.body.span.bytes).correlation
     }
 
+    func testResponseKeepsTheFieldsOfALaterVersion() throws {
+        var scene = try Scene()
+        scene.ask(.members, [], correlation: 5)
+        let number = try correlation(try XCTUnwrap(try scene.take().forwarded.first))
+        let optionalFields: [UInt8] = [3, 0, 7, 8, 9]
+        scene.give(scene.link) {
+            let start = ResponseHeader(correlation: number, logTime: .zero, kind: .unknown).begin(in: &$0)
+            $0.replaceSubrange(($0.count - 2)..., with: optionalFields)
+            FrameWriter.finish(at: start, in: &$0)
+        }
+        scene.turn()
+        let response = try XCTUnwrap(scene.sent.first { $0.kind == .response })
+        XCTAssertEqual(Array(response.body.suffix(optionalFields.count)), optionalFields)
+    }
+
     func testResponseHasTheClientsCorrelationID() throws {
         var scene = try Scene()
         scene.ask(.members, [], correlation: 5)

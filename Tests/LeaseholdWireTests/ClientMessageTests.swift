@@ -156,15 +156,11 @@ final class ClientMessageTests: XCTestCase {
         XCTAssertEqual(third, rejecting)
     }
 
-    /// Optional fields are at the end, after their total size.
-    func testStatusOfALaterVersionIsDecoded() throws {
+    func testUnknownStatusOfTheClockIsDecoded() throws {
         var bytes: [UInt8] = []
         Self.status.encode(into: &bytes)
-        bytes.replaceSubrange((bytes.count - 2)..., with: [2, 0, 7, 7])
-        let later = try NodeStatus(decoding: bytes.span.bytes)
-        XCTAssertEqual(later, Self.status)
         // The status of the clock is followed by 59 bytes of known fields.
-        bytes[bytes.count - 4 - 59 - 1] = 200
+        bytes[bytes.count - 59 - 1] = 200
         let strange = try NodeStatus(decoding: bytes.span.bytes)
         XCTAssertEqual(strange.clock, .unknown)
     }

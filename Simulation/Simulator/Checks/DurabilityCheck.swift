@@ -155,10 +155,9 @@ struct DurabilityCheck {
 
     /// Checks that the entries on which a client reply is based are durable on a quorum.
     private mutating func checkReply(_ frame: RawSpan, from node: SimulatedNode, _ world: World) {
-        let kindAt = FrameHeader.byteCount + ResponseHeader.byteCount - 1
+        let body = frame.extracting(droppingFirst: FrameHeader.byteCount)
         // Replies that a follower forwards were checked when the leader sent them.
-        guard frame.byteCount > kindAt,
-            ResponseKind(rawValue: unsafe frame.unsafeLoad(fromByteOffset: kindAt, as: UInt8.self)) == .outcome,
+        guard let response = try? ClientResponseView(decoding: body), response.header.kind == .outcome,
             let (index, term, membership) = node.running?.inPlace({ Self.replyPosition(of: $0) })
         else { return }
         replyCount += 1

@@ -38,10 +38,8 @@ extension ForwardedRequests {
         }
         admission.release(request.ticket)
         guard sessions[request.requester.connection] != nil else { return }
-        var header = response.header
-        header.correlation = request.requester.correlation
         let start = output.bytes.count
-        guard header.encodeFrame(body: response.body, into: &output.bytes) else { return }
+        response.encodeFrame(correlation: request.requester.correlation, into: &output.bytes)
         output.send(from: start, to: request.requester.connection)
     }
 

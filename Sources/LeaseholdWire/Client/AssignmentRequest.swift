@@ -43,7 +43,7 @@ package struct AssignmentRequest: Hashable, Sendable {
 
 /// The response to an ``AssignmentRequest``.
 ///
-///     | metadata | version u64 | kind u8 | assignment or group | optional …
+///     | metadata | version u64 | kind u8 | assignment or group …
 package struct AssignmentResponse: Hashable, Sendable {
     package enum Content: Hashable, Sendable {
         /// The client has the current version. The node responds again when the group changes, unless the request was
@@ -69,7 +69,6 @@ package struct AssignmentResponse: Hashable, Sendable {
         metadata.encode(into: &bytes)
         bytes.append(uint64: version)
         content.encode(into: &bytes)
-        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -84,7 +83,6 @@ package struct AssignmentResponse: Hashable, Sendable {
         case 4: content = .group(try GroupView(decoding: &reader))
         default: throw .unsupported
         }
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

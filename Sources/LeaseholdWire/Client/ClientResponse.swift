@@ -60,9 +60,13 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
 
 /// The header of every response.
 ///
-///     | correlation u64 | log time u64 | kind u8 | body …
+///     | correlation u64 | log time u64 | kind u8 | optional fields | body …
+///
+/// A later version adds the new fields of any response to the optional fields. So a body never changes its layout, and
+/// may give a meaning to all its remaining bytes.
 package struct ResponseHeader: Hashable, Sendable {
-    package static let byteCount = 17
+    /// The size without any optional field.
+    package static let byteCount = 19
 
     /// The correlation ID of the request.
     package var correlation: CorrelationID
@@ -82,6 +86,7 @@ package struct ResponseHeader: Hashable, Sendable {
         let start = FrameWriter.begin(.response, in: &bytes)
         bytes.append(uint64: correlation.rawValue, logTime.rawValue)
         bytes.append(kind.rawValue)
+        bytes.appendNoOptionalFields()
         return start
     }
 
@@ -100,6 +105,7 @@ package struct ClientResponseView: ~Escapable {
     package let header: ResponseHeader
     /// The body, with the layout of its kind.
     package let body: RawSpan
+    private let frameBody: RawSpan
 
     /// Decodes a frame's body.
     /// - Complexity: O(1). Does not allocate.
@@ -109,8 +115,19 @@ package struct ClientResponseView: ~Escapable {
         let correlation = CorrelationID(try reader.uint64())
         let logTime = LogTime(try reader.uint64())
         guard let kind = ResponseKind(rawValue: try reader.byte()) else { throw .unsupported }
+        try reader.skipOptionalFields()
         body = try reader.slice(reader.remaining)
         header = ResponseHeader(correlation: correlation, logTime: logTime, kind: kind)
+        self.frameBody = frameBody
+    }
+
+    /// Appends this response as a complete frame, with another correlation ID. It keeps the optional fields, because
+    /// the leader and the client may both be newer than the follower between them.
+    package func encodeFrame(correlation: CorrelationID, into bytes: inout [UInt8]) {
+        let start = FrameWriter.begin(.response, in: &bytes)
+        bytes.append(uint64: correlation.rawValue)
+        bytes.append(bytes: frameBody.extracting(droppingFirst: MemoryLayout<UInt64>.size))
+        FrameWriter.finish(at: start, in: &bytes)
     }
 }
 
@@ -125,7 +142,6 @@ extension LeaderHint {
         header.kind = kind
         let start = header.begin(in: &bytes)
         encode(into: &bytes)
-        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -138,7 +154,6 @@ extension LeaderHint {
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         self = try LeaderHint(decoding: &reader)
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

@@ -31,7 +31,7 @@ package struct FollowClaimsRequest: Hashable, Sendable {
 
 /// The response to a ``FollowClaimsRequest``.
 ///
-///     | shortest TTL u64, zero if a claim has left its queue | then: has grant u8 | grant | optional …
+///     | shortest TTL u64, zero if a claim has left its queue | then: has grant u8 | grant |
 package enum FollowedClaims: Hashable, Sendable {
     /// All claims wait. The node responds again when that changes.
     case waiting(shortestTTL: Nanoseconds)
@@ -47,7 +47,6 @@ package enum FollowedClaims: Hashable, Sendable {
             bytes.append(flag: notice != nil)
             notice?.encode(into: &bytes)
         }
-        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -56,7 +55,6 @@ package enum FollowedClaims: Hashable, Sendable {
         let ttl = try reader.nanoseconds()
         var notice: GrantNotice?
         if ttl <= .zero, try reader.flag() { notice = try GrantNotice(decoding: &reader) }
-        try reader.skipOptionalFields()
         try reader.expectEnd()
         self = ttl > .zero ? .waiting(shortestTTL: ttl) : .changed(notice)
     }

@@ -98,7 +98,6 @@ package enum InitializeResponse: Hashable, Sendable {
             bytes.append(cluster: cluster)
             bytes.append(shortText: name)
         }
-        bytes.appendNoOptionalFields()
     }
 
     package func encodeFrame(_ header: ResponseHeader, from responder: InitializeResponder, into bytes: inout [UInt8]) {
@@ -120,7 +119,6 @@ package enum InitializeResponse: Hashable, Sendable {
         case 6: self = .seen(try reader.cluster(), by: try reader.shortText(upTo: WireLimits.addressBytes))
         default: throw .unsupported
         }
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

@@ -90,7 +90,6 @@ package struct MemberList: Hashable, Sendable {
             bytes.append(shortText: item.member.clientAddress)
         }
         bytes.append(nodes: unhealthy)
-        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -109,7 +108,6 @@ package struct MemberList: Hashable, Sendable {
             members.append(Item(member: member, isVoter: votes))
         }
         unhealthy = try reader.nodes()
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

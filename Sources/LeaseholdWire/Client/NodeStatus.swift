@@ -208,7 +208,6 @@ package struct NodeStatus: Hashable, Sendable {
         bytes.append(flag: isDiskLow)
         bytes.append(readiness?.rawValue ?? 0)
         automation.encode(into: &bytes)
-        bytes.appendNoOptionalFields()
     }
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
@@ -252,7 +251,6 @@ package struct NodeStatus: Hashable, Sendable {
         isDiskLow = try reader.flag()
         readiness = NodeReadiness(rawValue: try reader.byte())
         automation = try AutomationStatus(decoding: &reader)
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

@@ -112,7 +112,6 @@ package struct SettingsResponse: Hashable, Sendable {
         }
         bytes.append(uint16: UInt16(clamping: quotas.count))
         for quota in quotas { quota.encode(into: &bytes) }
-        bytes.appendNoOptionalFields()
     }
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
@@ -133,7 +132,6 @@ package struct SettingsResponse: Hashable, Sendable {
         let quotaCount = Int(try reader.uint16())
         guard quotaCount <= Limits.quotas else { throw .invalid }
         for _ in 0..<quotaCount { quotas.append(try QuotaUsage(decoding: &reader)) }
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

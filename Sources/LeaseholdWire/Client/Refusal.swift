@@ -6,7 +6,7 @@ package import LeaseholdBase
 /// It applies to one attempt only: an earlier one may still succeed elsewhere (trap 25). If the contents of the request
 /// are invalid, a node sends a `LeaseError` instead.
 ///
-///     | code short text | class u8 | retry after ms u32 | message long text | scope u8 | optional …
+///     | code short text | class u8 | retry after ms u32 | message long text | scope u8 |
 package struct Refusal: Hashable, Sendable {
     /// What a refusal applies to. Clients use it to decide whether another connection would help.
     package enum Scope: UInt8, Sendable, CaseIterable {
@@ -77,7 +77,6 @@ package struct Refusal: Hashable, Sendable {
         bytes.append(milliseconds: retryAfter)
         bytes.append(longText: message, upTo: WireLimits.messageBytes)
         bytes.append(scope.rawValue)
-        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -89,7 +88,6 @@ package struct Refusal: Hashable, Sendable {
         retryAfter = try reader.milliseconds()
         message = try reader.longText(upTo: WireLimits.messageBytes)
         scope = Scope(rawValue: try reader.byte()) ?? .node
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

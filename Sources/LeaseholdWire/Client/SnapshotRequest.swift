@@ -79,7 +79,6 @@ package enum SnapshotResponse: Hashable, Sendable {
         begun reference: SnapshotReference, _ header: ResponseHeader, into bytes: inout [UInt8]
     ) {
         let start = begin(.begin, reference, header, in: &bytes)
-        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -115,9 +114,7 @@ package enum SnapshotResponse: Hashable, Sendable {
         let step = try SnapshotStep(decoding: &reader)
         let reference = try SnapshotReference(decoding: &reader)
         switch step {
-        case .begin:
-            try reader.skipOptionalFields()
-            self = .begun(reference)
+        case .begin: self = .begun(reference)
         case .chunk:
             let offset = try reader.uint64()
             let count = reader.remaining

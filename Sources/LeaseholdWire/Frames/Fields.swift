@@ -48,8 +48,8 @@ extension ByteReader {
         .milliseconds(Int64(try uint32()))
     }
 
-    /// Skips the optional fields at the end of a message. This version has none. A later one can add some without a new
-    /// protocol version.
+    /// Skips the optional fields of a message, which begin with their total size as u16. This version has none. A later
+    /// one can add some without a new protocol version.
     package mutating func skipOptionalFields() throws(ByteDecodingError) {
         _ = try slice(Int(try uint16()))
     }
@@ -94,7 +94,7 @@ extension [UInt8] {
         append(uint64: cluster.low)
     }
 
-    /// Ends a message that has no optional fields.
+    /// Appends an empty block of optional fields.
     package mutating func appendNoOptionalFields() { append(uint16: 0) }
 }
 

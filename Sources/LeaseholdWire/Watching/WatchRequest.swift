@@ -113,7 +113,7 @@ package struct CancelWatchRequest: Hashable, Sendable {
 
 /// The response to a ``WatchRequest``.
 ///
-///     | topic u64 | index u64 | ordinal u32 | optional …
+///     | topic u64 | index u64 | ordinal u32 |
 package struct WatchStartedResponse: Hashable, Sendable {
     /// The node's number for the watched leases, which its ``ServerPush`` frames contain. All watches of the same name
     /// or prefix share a topic, so that the node encodes each frame once.
@@ -133,7 +133,6 @@ package struct WatchStartedResponse: Hashable, Sendable {
         let start = header.begin(in: &bytes)
         bytes.append(uint64: topic)
         position.encode(into: &bytes)
-        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -141,7 +140,6 @@ package struct WatchStartedResponse: Hashable, Sendable {
         var reader = ByteReader(body)
         topic = try reader.uint64()
         position = try EventPosition(decoding: &reader)
-        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

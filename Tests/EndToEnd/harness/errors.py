@@ -25,12 +25,13 @@ class Error:
 
     @property
     def native_body(self):
-        """The kind and the body of a response of the native protocol, or None if that has no such error."""
+        """The kind, the empty optional fields and the body of a response of the native protocol, or None if that has no such error."""
         class_number, details = _CLASSES.index(self.error_class) + 1, _DETAILS.get(self.code, b"")
         if self.code in _REFUSALS:
-            return bytes([wire.REFUSED, len(self.code)]) + self.code.encode() + struct.pack("<BIHBH", class_number, 0, 0, 0, 0)
+            code = bytes([len(self.code)]) + self.code.encode()
+            return struct.pack("<BH", wire.REFUSED, 0) + code + struct.pack("<BIHB", class_number, 0, 0, 0)
         if number := _ERRORS.get(self.code):
-            return struct.pack("<BBBI", wire.DECLINED, number, class_number, len(details)) + details
+            return struct.pack("<BHBBI", wire.DECLINED, 0, number, class_number, len(details)) + details
         return None
 
     def native_response(self, request):

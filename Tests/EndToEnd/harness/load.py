@@ -46,11 +46,11 @@ class Worker:
                 self.send()
             elif kind == wire.ANSWER:
                 answers += 1
-                outcome = body[16:18]
-                # The kind of the answer, then that of the outcome: 1 is acquired, 3 is released.
-                if outcome == b"\x01\x01":
-                    self.claim = struct.unpack_from("<Q", body, 18)[0]
-                elif outcome == b"\x01\x03":
+                outcome = body[16:20]
+                # The kind of the answer, no optional fields, then the kind of the outcome: 1 is acquired, 3 is released.
+                if outcome == b"\x01\0\0\x01":
+                    self.claim = struct.unpack_from("<Q", body, 20)[0]
+                elif outcome == b"\x01\0\0\x03":
                     self.claim = None
                 else:
                     answer = wire.read_answer(body)

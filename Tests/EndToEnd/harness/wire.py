@@ -424,6 +424,7 @@ def read_answer(body):
     reader = Reader(body)
     answer = {"correlation": reader.number(8), "log_time": reader.number(8)}
     kind = reader.number(1)
+    answer["optional_fields"] = reader.slice(reader.number(2))
     answer["kind"] = {
         OUTCOME: "outcome",
         LEASE: "lease",

@@ -119,9 +119,9 @@ class Examination:
         """Records replies, acknowledgements and votes with what was synced when they were sent."""
         for kind, body in system_calls.frames(call.data):
             if kind == wire.ANSWER and body[16:17] == bytes([wire.OUTCOME]):
-                if body[17] == 1:
+                if body[19] == 1:
                     # The claim ID of an acquire is the index of its log entry. A release has no index.
-                    index = struct.unpack_from("<Q", body, 18)[0]
+                    index = struct.unpack_from("<Q", body, 20)[0]
                     self.replied.append((call.began_at, index, self.journal.synced_index))
                 else:
                     self.replied.append((call.began_at, 0, self.journal.synced_index))

@@ -14,6 +14,8 @@ struct FrameSamples {
     /// The offsets of the bodies in their frames.
     static let requestBody = FrameHeader.byteCount + 13
     static let responseBody = FrameHeader.byteCount + ResponseHeader.byteCount
+    /// The offset of a response's kind, which precedes its optional fields.
+    static let responseKind = responseBody - 3
 
     private(set) var all: [Sample] = []
     /// The bytes that select the kind of a message, and the error for an unknown kind.

@@ -95,6 +95,17 @@ final class StoredFormatTests: XCTestCase {
         }
     }
 
+    /// The samples have every kind of response and of outcome.
+    func testEveryResponseCanGainAField() throws {
+        let responses = try FrameSamples().all.filter { $0.row.name.hasPrefix("response-") }
+        expectAll(ResponseKind.self, in: responses.map { $0.row.bytes[FrameSamples.responseKind] })
+        for sample in responses {
+            var extended = sample.row.bytes
+            extended.replaceSubrange(FrameSamples.responseKind + 1..<FrameSamples.responseBody, with: [3, 0, 7, 8, 9])
+            XCTAssertEqual(try? sample.matches(extended), true, sample.row.name)
+        }
+    }
+
     func testHashesHaveTheStoredValues() throws {
         forEachCase(try StoredFormats.versions()) { version in
             expect(try StoredFormats(version).rows("hashes"), in: StoredFormats.hashes())
@@ -198,7 +209,7 @@ final class StoredFormatTests: XCTestCase {
             }
         }
         expectAll(RequestOperation.self, in: frames("request-").map { $0[FrameSamples.requestBody - 1] })
-        expectAll(ResponseKind.self, in: frames("response-").map { $0[FrameSamples.responseBody - 1] })
+        expectAll(ResponseKind.self, in: frames("response-").map { $0[FrameSamples.responseKind] })
         let samples = try FrameSamples()
         for (name, offset, refusal) in samples.tags {
             let sample = try XCTUnwrap(samples.all.first { $0.row.name == "\(name)/0" })

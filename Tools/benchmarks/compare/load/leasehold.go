@@ -73,11 +73,12 @@ func (n *native) beginCommand(kind byte) []byte {
 	return append(little.AppendUint16(frame, uint16(len(n.identity))), n.identity...)
 }
 
-// execute returns the answer from its kind on.
-func (n *native) execute(command []byte) []byte {
+// execute returns the kind and the body of the answer.
+func (n *native) execute(command []byte) (kind byte, body []byte) {
 	answer := n.roundTrip(command, frameAnswer)
 	n.logTime = little.Uint64(answer[8:])
-	return answer[16:]
+	optionalBytes := int(little.Uint16(answer[17:]))
+	return answer[16], answer[19+optionalBytes:]
 }
 
 func (n *native) acquire(name string) (uint64, bool) {
@@ -86,21 +87,21 @@ func (n *native) acquire(name string) (uint64, bool) {
 	command = append(little.AppendUint32(command, 1), 0) // capacity 1, no budget
 	command = little.AppendUint16(little.AppendUint16(command, uint16(len(name))), uint16(len(n.holder)))
 	command = little.AppendUint32(command, 0) // no value
-	switch answer := n.execute(append(append(command, name...), n.holder...)); {
-	case answer[0] == answerOutcome && answer[1] == outcomeAcquired && answer[10] == statusHolding:
-		return little.Uint64(answer[2:]), true
-	case answer[0] == answerOutcome && answer[1] == outcomeRefused && answer[2] == errorHeld:
-	case answer[0] == answerDeclined && answer[1] == errorHeld:
+	switch kind, body := n.execute(append(append(command, name...), n.holder...)); {
+	case kind == answerOutcome && body[0] == outcomeAcquired && body[9] == statusHolding:
+		return little.Uint64(body[1:]), true
+	case kind == answerOutcome && body[0] == outcomeRefused && body[1] == errorHeld:
+	case kind == answerDeclined && body[0] == errorHeld:
 	default:
-		unexpected(answer)
+		unexpected(append([]byte{kind}, body...))
 	}
 	return 0, false
 }
 
 func (n *native) release(name string, claim uint64) bool {
 	command := little.AppendUint16(little.AppendUint64(n.beginCommand(commandRelease), claim), uint16(len(name)))
-	answer := n.execute(append(command, name...))
-	return answer[0] == answerOutcome && answer[1] == outcomeReleased && answer[10] == reasonReleased
+	kind, body := n.execute(append(command, name...))
+	return kind == answerOutcome && body[0] == outcomeReleased && body[9] == reasonReleased
 }
 
 type leaseholdHTTP struct {

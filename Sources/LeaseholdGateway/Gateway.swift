@@ -110,7 +110,7 @@ package struct Gateway: ~Copyable {
         case .unexpectedProtocol(let id, _, .http) where currentCertificates == nil: handle(.received(id), now)
         case .unexpectedProtocol(let id, _, let found):
             if found == .tls {
-                driver.send(UnexpectedProtocol.tlsNotSpokenAlert, to: id)
+                driver.send(UnexpectedProtocol.tlsNotEnabledAlert, to: id)
             } else {
                 core.accept(id, from: driver.address(of: id), now)
                 let error = HTTPError(.tlsRequired, "this port accepts only TLS: use https://")

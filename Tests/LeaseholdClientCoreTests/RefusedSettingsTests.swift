@@ -14,7 +14,7 @@ final class RefusedSettingsTests: XCTestCase {
     /// Fails every dial for some time, or until a further request has completed.
     private func failDials(
         _ harness: inout ClientHarness, for time: Nanoseconds,
-        with refusal: (_ address: String) -> EndpointFailure.Cause? = { _ in .tlsNotSpoken }
+        with refusal: (_ address: String) -> EndpointFailure.Cause? = { _ in .tlsNotEnabled }
     ) {
         let (end, resultCount) = (harness.now + time, harness.results.count)
         while harness.now < end, harness.results.count == resultCount {
@@ -31,8 +31,8 @@ final class RefusedSettingsTests: XCTestCase {
         var harness = makeHarness()
         _ = try harness.acquire(wait: .forever)
         failDials(&harness, for: .milliseconds(300))
-        XCTAssertEqual(harness.results.map(\.result.unreachableCode), [.tlsNotSpoken])
-        XCTAssertEqual(harness.core.settingsRefusal?.code, .tlsNotSpoken)
+        XCTAssertEqual(harness.results.map(\.result.unreachableCode), [.tlsNotEnabled])
+        XCTAssertEqual(harness.core.settingsRefusal?.code, .tlsNotEnabled)
         XCTAssertFalse(harness.core.wasAccepted)
     }
 
@@ -63,7 +63,7 @@ final class RefusedSettingsTests: XCTestCase {
     func testEndpointThatIsDownMayAcceptLater() throws {
         var harness = makeHarness()
         _ = try harness.acquire()
-        failDials(&harness, for: .seconds(9)) { $0 == "n2:7402" ? nil : .tlsNotSpoken }
+        failDials(&harness, for: .seconds(9)) { $0 == "n2:7402" ? nil : .tlsNotEnabled }
         assertEmpty(harness.results)
         XCTAssertNil(harness.core.settingsRefusal)
         // The message names the mistake, and the code lets the caller try again.
@@ -81,7 +81,7 @@ final class RefusedSettingsTests: XCTestCase {
         _ = try harness.acquire()
         // One node still refuses, and the old refusals of the others do not count.
         let refused = harness.dials.removeLast()
-        harness.core.dialFailed(refused.id, EndpointFailure(.tlsNotSpoken, "why"), now: harness.now)
+        harness.core.dialFailed(refused.id, EndpointFailure(.tlsNotEnabled, "why"), now: harness.now)
         _ = harness.lead()
         XCTAssertEqual(harness.results.count, 1)
         XCTAssertEqual(harness.takeRequests().count, 1)

@@ -335,7 +335,7 @@ extension EndpointFailure {
             case .failed where failure.isRefused: (.notListening, "connection refused")
             case .failed(let error): (.closed, "\(error.code)")
             case .tls(.wrongPort): (.wrongPort, "wrong port")
-            case .tls(.notSpoken): (.tlsNotSpoken, "the nodes do not use TLS")
+            case .tls(.notEnabled): (.tlsNotEnabled, "the nodes do not use TLS")
             case .tls(.required): (.tlsRequired, "nothing was sent, because \(failure)")
             case .tls(.untrusted(let reason)):
                 (.untrusted, "the node is not trusted, and nothing was sent to it: \(reason)")

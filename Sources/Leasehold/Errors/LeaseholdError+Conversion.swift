@@ -92,7 +92,7 @@ extension LeaseholdError {
             case .wrongCluster: .notDone(.wrongCluster(reason))
             case .usage: .notDone(.wrongPort)
             case .tlsRequired: .notDone(.tlsRequired(reason))
-            case .tlsNotSpoken: .notDone(.tlsNotSpoken)
+            case .tlsNotEnabled: .notDone(.tlsNotEnabled)
             case .untrustedNode: .notDone(.untrustedNode(reason))
             case .unrecognized: .notDone(.unrecognized(reason, Class(refusal.errorClass)))
             default: .notDone(.other(code: refusal.code.rawValue, reason))
@@ -112,7 +112,8 @@ extension LeaseholdError {
     /// Whether the call failed because of the client's settings for TLS or its identity.
     package var isAboutSettings: Bool {
         switch self {
-        case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode), .notDone(.unauthenticated): true
+        case .notDone(.tlsRequired), .notDone(.tlsNotEnabled), .notDone(.untrustedNode), .notDone(.unauthenticated):
+            true
         default: false
         }
     }

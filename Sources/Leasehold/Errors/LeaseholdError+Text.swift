@@ -105,7 +105,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .denied: .denied
         case .unauthenticated, .credentialEnded: .unauthenticated
         case .tlsRequired: .tlsRequired
-        case .tlsNotSpoken: .tlsNotSpoken
+        case .tlsNotEnabled: .tlsNotEnabled
         case .untrustedNode: .untrustedNode
         case .wrongPort: .usage
         case .cancelled: .cancelled
@@ -135,7 +135,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .diskLow: Refusal.diskLowReason
         case .stateFull(let largest):
             LeaseError.stateFull(StateKind.allCases.first { $0.name == largest } ?? .leases).reason
-        case .tlsNotSpoken: "the nodes do not use TLS; \(EndpointFailure.Cause.tlsNotSpoken.advice)"
+        case .tlsNotEnabled: "the nodes do not use TLS; \(EndpointFailure.Cause.tlsNotEnabled.advice)"
         case .wrongPort: "every endpoint has the wrong port; \(EndpointFailure.Cause.wrongPort.advice)"
         case .cancelled: "the task was cancelled"
         case .stopped: "the client was stopped"

@@ -125,7 +125,7 @@ internal import LeaseholdBase
         /// All endpoints are ports for HTTP or for other nodes. Its code is `usage`.
         case wrongPort
         /// The client uses TLS, and no node does.
-        case tlsNotSpoken
+        case tlsNotEnabled
         /// The client accepts the certificate of no node. Contains the reason.
         case untrustedNode(String)
         /// The calling task was cancelled. Only events report this: the call throws `CancellationError`.

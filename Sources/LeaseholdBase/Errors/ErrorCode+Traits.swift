@@ -46,7 +46,7 @@ extension ErrorCode {
         case .certificateInvalid: Traits(.access, exit: 78)
         case .denied: Traits(.access, http: 403, exit: 77)
         case .hostUnknown: Traits(.access, http: 421)
-        case .tlsNotSpoken: Traits(.access, exit: 78)
+        case .tlsNotEnabled: Traits(.access, exit: 78)
         case .tlsRequired: Traits(.access, http: 400, exit: 78)
         case .tlsUnavailable: Traits(.access, http: 503, exit: 69)
         case .unauthenticated: Traits(.access, http: 401, exit: 77)

@@ -50,7 +50,7 @@ package enum ErrorCode: String, Hashable, Sendable, CaseIterable {
     case staleToken = "stale_token"
     case stateFull = "state_full"
     case stopped
-    case tlsNotSpoken = "tls_not_spoken"
+    case tlsNotEnabled = "tls_not_enabled"
     case tlsRequired = "tls_required"
     case tlsUnavailable = "tls_unavailable"
     case tooLarge = "too_large"

@@ -19,7 +19,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         case otherCluster
         /// The node has no protocol version in common with the client.
         case incompatible
-        case tlsNotSpoken
+        case tlsNotEnabled
         /// The node accepts only TLS, or a credential would be sent without it.
         case tlsRequired
         /// The client does not accept the node's certificate.
@@ -42,7 +42,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             case .noLeader: 7
             case .otherCluster: 8
             case .incompatible: 9
-            case .tlsNotSpoken: 10
+            case .tlsNotEnabled: 10
             case .tlsRequired: 11
             case .untrusted: 12
             case .unauthenticated: 13
@@ -53,7 +53,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         /// Whether the endpoint will refuse the client until a setting is changed.
         package var isAboutSettings: Bool {
             switch self {
-            case .wrongPort, .incompatible, .tlsNotSpoken, .tlsRequired, .untrusted, .unauthenticated: true
+            case .wrongPort, .incompatible, .tlsNotEnabled, .tlsRequired, .untrusted, .unauthenticated: true
             case .closed, .silent, .unresolved, .notListening: false
             case .notReady, .unconfirmed, .noLeader, .otherCluster, .noQuorum: false
             }
@@ -64,7 +64,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             switch self {
             case .closed, .silent, .unresolved, .notListening, .wrongPort: false
             case .notReady, .unconfirmed, .noLeader, .otherCluster, .noQuorum: true
-            case .incompatible, .tlsNotSpoken, .tlsRequired, .untrusted, .unauthenticated: true
+            case .incompatible, .tlsNotEnabled, .tlsRequired, .untrusted, .unauthenticated: true
             }
         }
 
@@ -76,7 +76,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             case .notReady: .notReady
             case .otherCluster: .wrongCluster
             case .incompatible: .notSupported
-            case .tlsNotSpoken: .tlsNotSpoken
+            case .tlsNotEnabled: .tlsNotEnabled
             case .tlsRequired: .tlsRequired
             case .untrusted: .untrustedNode
             case .unauthenticated: .unauthenticated
@@ -96,7 +96,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             case .unconfirmed, .noLeader: "leasehold status shows which nodes answer"
             case .otherCluster: "give the endpoints of one cluster, and see leasehold status"
             case .incompatible: "upgrade the older side"
-            case .tlsNotSpoken: "remove LEASEHOLD_TLS, --tls or the setting tls, or start the nodes with --tls DIR"
+            case .tlsNotEnabled: "remove LEASEHOLD_TLS, --tls or the setting tls, or start the nodes with --tls DIR"
             case .tlsRequired: "name a certificate folder in LEASEHOLD_TLS, --tls DIR or the setting tls"
             case .notReady, .untrusted, .unauthenticated, .noQuorum: ""
             }
@@ -160,7 +160,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         case .noLeader, .noQuorum: ("no_leader", "the cluster had no leader")
         case .notReady, .unconfirmed, .otherCluster, .incompatible, .tlsRequired, .unauthenticated:
             ("unconfirmed", "the cluster was reachable, but confirmed nothing")
-        case .closed, .silent, .unresolved, .notListening, .wrongPort, .tlsNotSpoken, .untrusted:
+        case .closed, .silent, .unresolved, .notListening, .wrongPort, .tlsNotEnabled, .untrusted:
             ("unreachable", "no node answered")
         }
     }

@@ -66,7 +66,7 @@ extension Subcommand {
         let folders = nodes.count == 1 ? "\(first)/" : "\(first)/ … \(nodes[nodes.count - 1].folderName)/"
         let use =
             nodes[0].name == CertificateIdentity.anyNode
-            ? "for all nodes:  leasehold cert secret \(first) leasehold-tls | kubectl apply -f -"
+            ? "for all nodes:  leasehold cert kubernetes-secret \(first) leasehold-tls | kubectl apply -f -"
             : "one for each machine:  leasehold serve --tls \(first) …"
         try arguments.output.write(
             .object([
@@ -166,7 +166,7 @@ extension Subcommand {
 
     static let certAddCA = Subcommand(
         name: "cert add-ca", parameters: [.required("DIR")],
-        summary: "Create the next certificate authority, and trust it too.",
+        summary: "Create the next CA, and trust it too.",
         details: """
             Three steps replace the CA without downtime: cert add-ca, cert renew, cert drop-old-ca. Copy the folders to their
             machines after each one. After the first and the last step, also copy ca.crt to clients with credentials,
@@ -177,7 +177,7 @@ extension Subcommand {
 
     static let certDropOldCA = Subcommand(
         name: "cert drop-old-ca", parameters: [.required("DIR")],
-        summary: "Stop trusting the certificate authority that was replaced.",
+        summary: "Stop trusting the CA that was replaced.",
         details: """
             Copy the folders to their machines afterwards, and replace every other copy of ca.crt. If the key of the old CA was
             stolen, then restart the nodes one by one: this closes connections that were made with certificates of the old CA.

@@ -3,9 +3,9 @@ internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension Subcommand {
-    static let certSecret = Subcommand(
-        name: "cert secret", parameters: [.required("DIR"), .required("SECRET"), .optional("NAMESPACE")],
-        summary: "Print the folder of one identity as a Kubernetes Secret.",
+    static let certKubernetesSecret = Subcommand(
+        name: "cert kubernetes-secret", parameters: [.required("DIR"), .required("SECRET"), .optional("NAMESPACE")],
+        summary: "Print one identity as a Kubernetes Secret.",
         details: """
             SECRET is the name of the Secret. Without NAMESPACE, kubectl uses its current one.
 
@@ -14,7 +14,7 @@ extension Subcommand {
             """,
         example: """
             leasehold cert create pod-certs --nodes any
-            leasehold cert secret pod-certs/node-any leasehold-tls
+            leasehold cert kubernetes-secret pod-certs/node-any leasehold-tls
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let metadata = Array(zip(["name", "namespace"], arguments.positionals.dropFirst()))

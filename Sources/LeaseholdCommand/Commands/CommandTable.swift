@@ -23,7 +23,8 @@ extension CommandGroup {
         CommandGroup(
             "Manage certificates",
             [
-                .certCreate, .certNode, .certClient, .certAdmin, .certSecret, .certList, .certAddCA, .certRenew,
+                .certCreate, .certNode, .certClient, .certAdmin, .certKubernetesSecret, .certList, .certAddCA,
+                .certRenew,
                 .certDropOldCA,
             ]),
         CommandGroup(

@@ -30,7 +30,7 @@ package struct HTTPError: Error, Sendable {
         let report = ErrorReport(reason)
         // The settings of this server are wrong, not those of its client, which would stop retrying.
         if case .unreachable = reason,
-            [.wrongCluster, .usage, .tlsRequired, .tlsNotSpoken, .untrustedNode].contains(report.code)
+            [.wrongCluster, .usage, .tlsRequired, .tlsNotEnabled, .untrustedNode].contains(report.code)
         {
             self.init(.unreachable, report.message)
         } else {

@@ -97,7 +97,7 @@ extension Automation {
         if isNewMismatch, mismatchLog.allow(now: context.now) {
             let nodes = NodeID.list(comparison.differing)
             output.log(
-                .error, "state_mismatch", "the state differs from that of node \(nodes); \(StateComparison.advice)")
+                .error, "state_disputed", "the state differs from that of node \(nodes); \(StateComparison.advice)")
         }
         differingStates = comparison.differing
         isStateDisputed = comparison.isDisputed

@@ -54,7 +54,7 @@ struct StateIntegrity: Sendable {
     private mutating func record(_ found: String, _ output: inout TurnOutput) {
         guard defect == nil else { return }
         defect = found
-        output.log(.error, "state_mismatch", "this node has a defect: \(found); \(StateComparison.advice)")
+        output.log(.error, "state_disputed", "this node has a defect: \(found); \(StateComparison.advice)")
     }
 
     private static func checkpoint(of machine: borrowing StateMachine) -> StateCheckpoint {

@@ -40,10 +40,10 @@ package struct ClientTroubles: Sendable {
 
     /// At most one for each code. It describes the oldest trouble, and names the other identities.
     package func problems(_ rights: ClusterRights, now: MonotonicTime) -> [Problem] {
-        [ProblemCode.clientsRefused, .clientExpires].compactMap { code in
+        [ProblemCode.clientsRefused, .clientAuthExpires].compactMap { code in
             let troubles = entries.filter {
                 $0.trouble.problem.code == code && now - $0.lastAt <= Self.lifetime
-                    && (code == .clientExpires || $0.lastAt - $0.since >= Self.minRefusalTime)
+                    && (code == .clientAuthExpires || $0.lastAt - $0.since >= Self.minRefusalTime)
                     && rights.givesAnyRight(to: $0.trouble.identity.bytes)
             }.map(\.trouble)
             guard let first = troubles.first?.problem else { return nil }

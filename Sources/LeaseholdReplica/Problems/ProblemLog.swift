@@ -68,7 +68,7 @@ extension ProblemCode {
     /// because a gateway has the problem too, or because each occurrence matters.
     fileprivate var isLoggedByItsSource: Bool {
         switch self {
-        case .diskHung, .fileHung, .diskRolledBack, .logDiverged, .stateDiverged, .stateMismatch, .stopWaiting,
+        case .diskHung, .fileHung, .diskRolledBack, .logDiverged, .stateDiverged, .stateDisputed, .stopWaiting,
             .certificateInvalid, .certificateExpires, .configurationInvalid, .backupFailed, .automationWaiting,
             .clockWrong:
             true

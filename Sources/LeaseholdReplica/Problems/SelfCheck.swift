@@ -97,10 +97,10 @@ package enum SelfCheck {
         if replica.raft.membership.isJoint, replica.isLeader || replica.raft.leader == nil {
             problems.append(replica.raft.membership.pendingChange)
         }
-        if let defect = replica.health.integrity.defect { add(.stateMismatch, defect, next: StateComparison.advice) }
+        if let defect = replica.health.integrity.defect { add(.stateDisputed, defect, next: StateComparison.advice) }
         if case let nodes = replica.automation.value.differingStates, !nodes.isEmpty {
             add(
-                .stateMismatch, "its state differs from that of node \(NodeID.list(nodes))",
+                .stateDisputed, "its state differs from that of node \(NodeID.list(nodes))",
                 next: StateComparison.advice)
         }
         if replica.clockStatus.isOutlier {
@@ -185,7 +185,8 @@ extension Automation {
             {
                 problems.append(
                     Problem(
-                        .listsDiffer, "it has another list of nodes than the leader", next: "give all nodes the same"))
+                        .nodeListsDiffer, "it has another list of nodes than the leader",
+                        next: "give all nodes the same"))
             }
             return problems
         }

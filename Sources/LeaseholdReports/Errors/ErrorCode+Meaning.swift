@@ -148,7 +148,7 @@ extension ErrorCode {
             Remove what the message names, or raise `state-bytes`
             """
         case .stopped: "The client was stopped"
-        case .tlsNotSpoken: "The node does not use TLS. Leave out `--tls`, or start the node with it"
+        case .tlsNotEnabled: "The node does not use TLS. Leave out `--tls`, or start the node with it"
         case .tlsRequired:
             """
             The node accepts only TLS, or a credential would be sent unencrypted: use `--tls DIR` or `https://`. \

@@ -72,7 +72,7 @@ extension Server {
         case .plaintext:
             refuse(connection, .tlsRequired, "this node accepts only TLS", now)
         case .tls:
-            loop.send(UnexpectedProtocol.tlsNotSpokenAlert, to: connection)
+            loop.send(UnexpectedProtocol.tlsNotEnabledAlert, to: connection)
             loop.close(connection)
         case .http:
             let text = "This port of Leasehold does not serve HTTP. Use the HTTP port of the node, 7601 by default.\n"
@@ -117,7 +117,7 @@ extension Server {
     mutating func handleDialFailure(_ connection: ConnectionID, _ failure: DialFailure, _ now: TimeReading) {
         guard let dial = removeDial(connection) else { return }
         if case .tls(let reason) = failure {
-            if reason == .notSpoken, acceptsPlaintext, let endpoint = Endpoint(dial.address),
+            if reason == .notEnabled, acceptsPlaintext, let endpoint = Endpoint(dial.address),
                 let again = loop.dial(endpoint, limits: Self.peerLimits)
             {
                 return dialing.append((again, dial.node, dial.address))

@@ -54,7 +54,7 @@ package enum UnexpectedProtocol: Hashable, Sendable {
     case http
 
     /// The answer to ``tls``: a record with the fatal alert `insufficient_security`.
-    package static var tlsNotSpokenAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
+    package static var tlsNotEnabledAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
 
     private static let httpPrefixes = [
         "GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI ",

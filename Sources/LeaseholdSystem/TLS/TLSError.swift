@@ -33,7 +33,7 @@ package enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
 /// Why a connection with TLS has failed.
 package enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
     /// The other side does not use TLS.
-    case notSpoken
+    case notEnabled
     /// The port of the other side serves another protocol.
     case wrongPort
     /// The certificate of the other side is not accepted. Contains the reason.
@@ -48,7 +48,7 @@ package enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
     /// A short description for a log line.
     package var description: String {
         switch self {
-        case .notSpoken: "the other side does not use TLS"
+        case .notEnabled: "the other side does not use TLS"
         case .wrongPort: "the port serves another protocol"
         case .untrusted(let reason): "the certificate of the other side is not accepted: \(reason)"
         case .refused(let alert): "the other side refuses the connection: \(alert)"

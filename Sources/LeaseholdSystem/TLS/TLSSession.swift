@@ -38,7 +38,7 @@ package import LeaseholdBase
     /// The first byte of a TLS record with a handshake message, and of one with an alert.
     private static let firstBytes: [UInt8] = [0x16, 0x15]
     /// The alert `insufficient_security`. A node without TLS sends it in response to a TLS handshake.
-    static let notSpokenAlert: Int32 = 71
+    static let notEnabledAlert: Int32 = 71
     /// The alert `no_application_protocol`.
     private static let wrongPortAlert: Int32 = 120
     /// The OpenSSL verification errors that mean that no trusted CA was found. They include a signature failure, which
@@ -177,9 +177,9 @@ package import LeaseholdBase
         let reason = unsafe textFromC { buffer, capacity in
             isCertificate = unsafe leasehold_tls_failure(raw, &alert, buffer, capacity) != 0
         }
-        if alert == Self.notSpokenAlert { return .notSpoken }
+        if alert == Self.notEnabledAlert { return .notEnabled }
         if alert == Self.wrongPortAlert { return .wrongPort }
-        if let firstByte, !Self.firstBytes.contains(firstByte) { return .notSpoken }
+        if let firstByte, !Self.firstBytes.contains(firstByte) { return .notEnabled }
         if isCertificate {
             let error = unsafe leasehold_tls_verification(raw, nil, 0)
             if Self.validityErrors.contains(Int(error)) {

@@ -8,7 +8,7 @@ package struct ClientTrouble: Hashable, Sendable {
     /// Its certificate or credential will soon end.
     package static func expires(_ identity: Identity, _ warning: String) -> ClientTrouble {
         let next = "replace it with leasehold cert renew or leasehold credential create; no restart is needed"
-        return ClientTrouble(identity: identity, problem: Problem(.clientExpires, warning, next: next))
+        return ClientTrouble(identity: identity, problem: Problem(.clientAuthExpires, warning, next: next))
     }
 
     /// Its connection was refused.

@@ -60,7 +60,7 @@ WITH_DEV = {
     "cert node": "identifies node/d.example",
     "cert client": "identifies client/worker",
     "cert admin": "identifies admin/ben",
-    "cert secret": "kind: Secret",
+    "cert kubernetes-secret": "kind: Secret",
     "cert list": "admin/ben",
     "cert add-ca": "the old and the next CA",
     "cert renew": "node/d.example",

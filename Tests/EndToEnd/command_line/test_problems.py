@@ -114,7 +114,7 @@ def test_name_that_does_not_resolve(namespace, stage):
 def test_follower_with_another_list(cluster):
     node = followers(cluster)[0]
     node.declare(node.id, cluster.leader().id)
-    await_problem(node, "lists_differ", alone=True)
+    await_problem(node, "node_lists_differ", alone=True)
 
 
 def test_certificate_near_its_end(stage):

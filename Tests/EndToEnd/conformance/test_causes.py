@@ -47,7 +47,7 @@ CAUSES = [
     Row("nothing listens at the default endpoints", "unreachable", ["connection refused", "leasehold dev"]),
     Row("packets dropped", "unreachable", ["no answer", "firewall", "leasehold status"], ["refused"]),
     Row("the nodes need TLS", "tls_required", ["LEASEHOLD_TLS"], ["https://"]),
-    Row("the nodes have no TLS", "tls_not_spoken", ["do not use TLS", "LEASEHOLD_TLS"]),
+    Row("the nodes have no TLS", "tls_not_enabled", ["do not use TLS", "LEASEHOLD_TLS"]),
     Row("a wrong CA", "untrusted_node", ["ca.crt"]),
     Row("an expired client certificate", "unauthenticated", ["expired"]),
     Row("a missing right", "denied", ["leasehold rule add"]),
@@ -69,7 +69,7 @@ MIXTURES = [
 #: Calls with these codes use up their timeout, so they run together.
 OUTAGES, OUTAGE_TIMEOUT = ("unreachable", "not_ready", "no_quorum"), 4
 #: Calls with these codes must not wait for their timeout.
-MISTAKES, AT_ONCE = ("usage", "tls_required", "tls_not_spoken", "untrusted_node", "unauthenticated"), 5
+MISTAKES, AT_ONCE = ("usage", "tls_required", "tls_not_enabled", "untrusted_node", "unauthenticated"), 5
 #: The lease of all rows. Its name is longer than those that fill the state.
 NAME = "first-mistake"
 #: The most seconds until a node knows that it has no majority.

@@ -65,7 +65,7 @@ cert create new --nodes a.example
 cert node new b.example
 cert client new worker
 cert admin new ben
-cert secret new/client-worker worker
+cert kubernetes-secret new/client-worker worker
 cert list new
 cert add-ca new
 cert renew new

@@ -47,8 +47,8 @@ def test_mismatch_without_a_majority_is_reported_and_stops_nobody(cluster):
     absent.kill()
     node.start()
     for one in (node, peer):
-        await_problem(one, "state_mismatch")
-    await_metric(peer, "state_mismatch")
+        await_problem(one, "state_disputed")
+    await_metric(peer, "state_disputed")
     cluster.line.value(None, "acquire", "other")
     absent.start()
     node.await_log(" state_diverged ")

@@ -172,7 +172,7 @@ def identities(_, folder, credential_file, stranger, plain_endpoint):
         (leasehold.Client(endpoint, tls=folder), "unauthenticated"),
         (leasehold.Client(endpoint, tls=stranger), "untrusted_node"),
         (leasehold.Client(endpoint.replace("https", "http")), "tls_required"),
-        (leasehold.Client(plain_endpoint.replace("http", "https"), tls=admin, request_timeout=1), "tls_not_spoken"),
+        (leasehold.Client(plain_endpoint.replace("http", "https"), tls=admin, request_timeout=1), "tls_not_enabled"),
         (leasehold.Client("http://127.0.0.1:1", request_timeout=1), "connection refused"),
     ):
         message = str(error_of(hold, client, "other"))

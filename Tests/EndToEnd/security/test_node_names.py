@@ -118,7 +118,7 @@ def mount(secret, folder):
 def test_all_nodes_share_the_secret_for_any_node(stage):
     cluster = NamedCluster(stage)
     create(stage, "certs", "--nodes", "any", "--host", ",".join(node.host for node in cluster.nodes.values()))
-    secret = cluster.admin.value(None, "cert", "secret", f"{cluster.certs}/node-any", "leasehold-tls")
+    secret = cluster.admin.value(None, "cert", "kubernetes-secret", f"{cluster.certs}/node-any", "leasehold-tls")
     folder = mount(secret, f"{stage.directory}/mounted")
     start(cluster, lambda _: folder)
     check_service(cluster, lambda _: folder)
@@ -135,7 +135,7 @@ def test_secret_contains_one_identity(stage):
     certs, line = create(stage, "certs", "--nodes", "any", "--host", "*.peers.example"), CommandLine(stage.binary, "")
     keys = set()
     for name in ("node-any", "admin-ana") * 2:
-        words = ("cert", "secret", f"{certs}/{name}", "tls", "123")
+        words = ("cert", "kubernetes-secret", f"{certs}/{name}", "tls", "123")
         secret = line.value(["apiVersion", "kind", "type", "metadata", "data"], *words)
         assert secret["metadata"] == {"name": "tls", "namespace": "123"}
         files = {path.name: path.read_bytes() for path in pathlib.Path(certs, name).iterdir()}
@@ -145,8 +145,8 @@ def test_secret_contains_one_identity(stage):
         assert [row["identity"] for row in line.value(None, "cert", "renew", certs)] == ["admin/ana", "node"]
     assert len(keys) == 4, "number of different keys"
     assert b"*.peers.example" in base64.b64decode("".join(pathlib.Path(certs, "node-any/tls.crt").read_text().split("\n")[1:-2]))
-    line.failure(78, "certificate_invalid", "cert", "secret", certs, "tls")
-    line.failure(64, "usage", "cert", "secret", f"{certs}/node-any", 'a"b')
+    line.failure(78, "certificate_invalid", "cert", "kubernetes-secret", certs, "tls")
+    line.failure(64, "usage", "cert", "kubernetes-secret", f"{certs}/node-any", 'a"b')
 
 
 def test_each_name_gets_a_folder_and_its_own_expiration(stage):
@@ -179,4 +179,4 @@ def test_folders_as_cert_manager_writes_them(stage):
         assert processes.run(["openssl", "ec", "-in", key, "-out", key], 10)[0] == 0, "exit status of openssl ec"
     start(cluster, lambda _: f"{cluster.certs}/node")
     check_service(cluster, lambda _: f"{cluster.certs}/node")
-    cluster.admin.failure(78, "certificate_invalid", "cert", "secret", authority, "tls")
+    cluster.admin.failure(78, "certificate_invalid", "cert", "kubernetes-secret", authority, "tls")

@@ -167,7 +167,7 @@ def test_port_for_nodes_refuses_the_certificate_of_a_client(cluster, identity):
 
 
 def test_client_with_tls_learns_that_a_node_has_none(binary, plain, identity):
-    error = CommandLine(binary, plain.client_address, LEASEHOLD_TLS=identity).failure(78, "tls_not_spoken", "get", "a")
+    error = CommandLine(binary, plain.client_address, LEASEHOLD_TLS=identity).failure(78, "tls_not_enabled", "get", "a")
     assert "--tls" in error["message"], f"the message does not name the flag: {error['message']}"
 
 

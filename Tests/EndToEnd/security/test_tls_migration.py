@@ -54,7 +54,7 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
     old = start_writers("plain")
     restart(old, insecure=True)
     assert column(plain, "protection") == ["unprotected"] * 3, "protection after step 1"
-    line.failure(78, "tls_not_spoken", "get", "secure")
+    line.failure(78, "tls_not_enabled", "get", "secure")
 
     own = {"tls": f"{folder}/node-{{host}}"}
     restart(old, **own, plaintext="accept")

@@ -51,10 +51,10 @@ def test_certificates_near_and_past_their_end_are_problems_only_with_rights(stag
         return "app-4" in found.get("clients_refused", "") and "app-3" in found["clients_refused"] and found
 
     found = wait_for(visit, 30, "lasting refusals in the status", interval=0.5)
-    assert "client/app-1" in found["client_expires"] and "client/app-2" in found["client_expires"], found
+    assert "client/app-1" in found["client_auth_expires"] and "client/app-2" in found["client_auth_expires"], found
     assert "expired" in found["clients_refused"] and "nobody" not in str(found), found
-    await_metric(node, "client_expires")
-    node.await_log(" warning client_expires ")
+    await_metric(node, "client_auth_expires")
+    node.await_log(" warning client_auth_expires ")
 
 
 def test_one_identity_leaves_connections_to_others_at_a_low_limit(stage):

@@ -85,7 +85,7 @@ final class SecureLoopTests: XCTestCase {
         XCTAssertEqual(try unexpected(plain), .tls)
         // The alert `insufficient_security`.
         _ = plain.send([0x15, 3, 3, 0, 2, 2, 71], to: far)
-        XCTAssertEqual(try plain.failure(of: near), .tls(.notSpoken))
+        XCTAssertEqual(try plain.failure(of: near), .tls(.notEnabled))
     }
 
     func testPlaintextIsAcceptedDuringAMigration() throws {

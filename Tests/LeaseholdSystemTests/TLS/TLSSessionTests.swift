@@ -144,7 +144,7 @@ final class TLSSessionTests: XCTestCase {
         let client = try XCTUnwrap(TLSSession(try TLSContext(authority.anonymous, .dialing, .client)))
         XCTAssertEqual(client.continueHandshake(), .needsInput)
         append([40, 0, 0, 0, 1, 2, 3, 4, 5], to: client)
-        XCTAssertEqual(client.continueHandshake(), .failed(.notSpoken))
+        XCTAssertEqual(client.continueHandshake(), .failed(.notEnabled))
     }
 
     func testDamagedRecordsEndTheSession() throws {

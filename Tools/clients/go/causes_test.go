@@ -94,7 +94,7 @@ func TestFirstMistakesNameTheirCause(t *testing.T) {
 func TestConnectionErrorsNameTheirCause(t *testing.T) {
 	simulateAt(t, []string{"a"}, func(t *testing.T, client *Client, _ *fakeCluster) {
 		describe := client.endpoints[0].describe
-		expectCause(t, describe(tls.RecordHeaderError{}), ErrTLSNotSpoken, "do not use TLS", "LEASEHOLD_TLS", "!http://")
+		expectCause(t, describe(tls.RecordHeaderError{}), ErrTLSNotEnabled, "do not use TLS", "LEASEHOLD_TLS", "!http://")
 		expectCause(t, describe(&tls.CertificateVerificationError{}), ErrUntrustedNode, "ca.crt")
 		expectCause(t, describe(os.ErrDeadlineExceeded), ErrUnreachable, "no answer")
 	})

@@ -236,7 +236,7 @@ func (e *endpoint) describe(err error) *Error {
 		return unreachableError(rankUnresolvedName, "the name of %s does not resolve: %v", e.url, err)
 	// A node without TLS answers a handshake with this alert.
 	case errors.As(err, new(tls.RecordHeaderError)), strings.Contains(alert, "insufficient security"):
-		return newError(ErrTLSNotSpoken, "the nodes at %s do not use TLS; enable it there, or %sunset LEASEHOLD_TLS",
+		return newError(ErrTLSNotEnabled, "the nodes at %s do not use TLS; enable it there, or %sunset LEASEHOLD_TLS",
 			e.url.Host, e.schemeAdvice("http"))
 	case strings.Contains(alert, "no application protocol"):
 		return e.wrongPortError()

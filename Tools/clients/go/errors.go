@@ -48,7 +48,7 @@ const (
 	ErrStopped            Code = "stopped"             // The client was closed.
 	ErrMoved              Code = "moved"               // The cause of a context: the partition goes to another worker.
 	ErrTLSRequired        Code = "tls_required"        // The node or the credential needs TLS.
-	ErrTLSNotSpoken       Code = "tls_not_spoken"      // The node does not use TLS.
+	ErrTLSNotEnabled      Code = "tls_not_enabled"     // The node does not use TLS.
 	ErrUntrustedNode      Code = "untrusted_node"      // The certificate of the node is not trusted.
 	ErrCertificateInvalid Code = "certificate_invalid" // The TLS folder or the file with the credential cannot be used.
 )
@@ -92,7 +92,7 @@ func (c Class) endsStandby(wasAccepted bool) bool {
 // ownClass returns the class of an error that the client creates. It is never applied to an error of the cluster.
 func ownClass(code Code) Class {
 	switch code {
-	case ErrTLSRequired, ErrTLSNotSpoken, ErrUntrustedNode, ErrCertificateInvalid, ErrUnauthenticated:
+	case ErrTLSRequired, ErrTLSNotEnabled, ErrUntrustedNode, ErrCertificateInvalid, ErrUnauthenticated:
 		return ClassAccess
 	case ErrHeld, ErrClusterRolledBack:
 		return ClassBusy

@@ -116,7 +116,7 @@ const (
 var codeRanks = map[Code]rank{
 	ErrWrongCluster:       rankWrongCluster,
 	ErrTLSRequired:        rankTLS,
-	ErrTLSNotSpoken:       rankTLS,
+	ErrTLSNotEnabled:      rankTLS,
 	ErrUntrustedNode:      rankTLS,
 	ErrCertificateInvalid: rankTLS,
 	ErrUnauthenticated:    rankUnauthenticated,

@@ -214,10 +214,10 @@ tests:
         exp_samples: [{labels: '{instance="2"}', value: 1}, {labels: '{instance="3"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'leasehold_problems{job="leasehold", code="client_expires"}', values: 0x19 1 0x20}
-    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdClientExpires, exp_alerts: []}]
+      - {series: 'leasehold_problems{job="leasehold", code="client_auth_expires"}', values: 0x19 1 0x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdClientAuthExpires, exp_alerts: []}]
     promql_expr_test:
-      - expr: count(ALERTS{alertname="LeaseholdClientExpires", alertstate="firing"})
+      - expr: count(ALERTS{alertname="LeaseholdClientAuthExpires", alertstate="firing"})
         eval_time: 35m
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m

@@ -34,7 +34,7 @@ groups:
       - alert: LeaseholdProblem
         expr: >-
           max by (job, code) (leasehold_problems{code!~"no_quorum|not_granting|quarantine|node_unreachable",
-          code!~"automation_waiting|certificate_.*|client_expires|backup_failed|state_full|overloaded"}) > 0
+          code!~"automation_waiting|certificate_.*|client_auth_expires|backup_failed|state_full|overloaded"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -167,13 +167,13 @@ groups:
         annotations:
           summary: "The certificate in --{{ $labels.folder }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           description: "Run leasehold cert renew and copy the folder to the node, or check the tool that renews it."
-      - alert: LeaseholdClientExpires
+      - alert: LeaseholdClientAuthExpires
         # A scheduled job connects only briefly.
-        expr: max by (job) (max_over_time(leasehold_problems{code="client_expires"}[1h])) > 0
+        expr: max by (job) (max_over_time(leasehold_problems{code="client_auth_expires"}[1h])) > 0
         labels: {severity: warning}
         annotations:
           summary: "In the last hour, a client has connected with a certificate or credential that will soon end."
-          description: "leasehold status and the log event client_expires name it. Renew the certificate, or create a credential, before the client loses its leases."
+          description: "leasehold status and the log event client_auth_expires name it. Renew the certificate, or create a credential, before the client loses its leases."
       - alert: LeaseholdCertificateRejected
         expr: leasehold_certificate_invalid == 1
         for: 5m

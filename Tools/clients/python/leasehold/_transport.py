@@ -511,7 +511,7 @@ def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> Lease
         if reason in _PLAINTEXT_REASONS:
             advice = ("use http://, and " if endpoint.is_url else "") + "leave out LEASEHOLD_TLS and `tls`"
             message = f"the nodes at {endpoint} do not use TLS; {advice}, or enable TLS there"
-            return LeaseholdError("tls_not_spoken", message)
+            return LeaseholdError("tls_not_enabled", message)
         # Older versions of Python have no name for this reason.
         if "no application protocol" in str(failure):
             return wrong_port_error(str(endpoint))

@@ -45,7 +45,7 @@ export type ErrorCode =
   | "stale_token"
   | "state_full"
   | "stopped"
-  | "tls_not_spoken"
+  | "tls_not_enabled"
   | "tls_required"
   | "tls_unavailable"
   | "too_large"

@@ -222,7 +222,7 @@ export class HTTPEndpoint implements Endpoint {
     }
     if (/alert insufficient security|wrong version number|packet length too long/.test(text)) {
       const advice = `${this.isURL ? "use http:// and " : ""}unset LEASEHOLD_TLS, or start the nodes with --tls`;
-      return refusal("tls_not_spoken", `refuses the handshake: the nodes do not use TLS; ${advice}`);
+      return refusal("tls_not_enabled", `refuses the handshake: the nodes do not use TLS; ${advice}`);
     }
     if (syscall === "getaddrinfo") return outage("unresolved", `has a name that does not resolve: ${text}`);
     const alert = /alert ((\w+ )?certificate( \w+)?|unknown ca|access denied|decrypt error)/.exec(text);

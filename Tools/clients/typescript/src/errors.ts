@@ -3,7 +3,7 @@ import type { ErrorClass, ErrorCode, LossReason } from "./codes.js";
 /** The errors that the client creates itself, unless they are final. Those of the cluster bring their class. */
 const OWN_CLASSES: Partial<Record<ErrorCode, ErrorClass>> = {
   certificate_invalid: "access",
-  tls_not_spoken: "access",
+  tls_not_enabled: "access",
   tls_required: "access",
   unauthenticated: "access",
   untrusted_node: "access",

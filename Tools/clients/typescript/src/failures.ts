@@ -26,7 +26,7 @@ export type FailureKind = (typeof KINDS)[number];
 const KINDS_OF_CODES: Partial<Record<ErrorCode, FailureKind>> = {
   wrong_cluster: "wrong_cluster",
   tls_required: "tls",
-  tls_not_spoken: "tls",
+  tls_not_enabled: "tls",
   untrusted_node: "tls",
   unauthenticated: "unauthenticated",
   not_ready: "not_ready",

@@ -181,7 +181,7 @@ test("a mistake has its own code only if all endpoints show it", { timeout: 60_0
     [[wrongPort, down], "unreachable", /wrong port/],
     [[secure], "tls_required", /requires TLS; set LEASEHOLD_TLS/],
     [[`http://${secure.replace(":1:", ":")}`], "tls_required", /use https:.*LEASEHOLD_TLS/],
-    [[`https://${secure.replace(":1:", ":")}`], "tls_not_spoken", /do not use TLS.*LEASEHOLD_TLS/],
+    [[`https://${secure.replace(":1:", ":")}`], "tls_not_enabled", /do not use TLS.*LEASEHOLD_TLS/],
   ];
   for (const [endpoints, code, message] of cases) await assert.rejects(readFrom(endpoints), { code, message });
 });

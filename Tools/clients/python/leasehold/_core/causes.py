@@ -20,7 +20,7 @@ _ORDER = (
     ("no_leader",),
     ("wrong_cluster",),
     ("other_version",),
-    ("tls_required", "tls_not_spoken", "untrusted_node"),
+    ("tls_required", "tls_not_enabled", "untrusted_node"),
     ("unauthenticated", "certificate_invalid"),
     ("no_quorum",),
 )

@@ -9,7 +9,7 @@ ErrorClass = Literal["final", "access", "busy", "unavailable", "unknown", "ended
 #: The classes of the errors that the client makes itself, except for `final`. The error of a node names its class.
 _OWN_CLASSES: dict[str, ErrorClass] = {
     "certificate_invalid": "access",
-    "tls_not_spoken": "access",
+    "tls_not_enabled": "access",
     "tls_required": "access",
     "unauthenticated": "access",
     "untrusted_node": "access",

@@ -8,7 +8,7 @@ extension Subcommand {
     static let quotaList = Subcommand(
         name: "quota list",
         flags: Flag.client,
-        summary: "Show the quotas of name prefixes, and their use.",
+        summary: "Show the quotas of name prefixes, and their use (preview).",
         details: """
             A claim counts while it holds or waits, and during its lock-delay. The setting state-bytes limits the
             whole cluster. Quotas for names that you may not read are left out.
@@ -26,7 +26,7 @@ extension Subcommand {
         name: "quota set",
         parameters: [.required("PREFIX"), .required("CLAIMS")],
         flags: Flag.client,
-        summary: "Limit the number of claims under a prefix of names.",
+        summary: "Limit the number of claims under a prefix of names (preview).",
         details: """
             An acquire that exceeds the quota is refused with quota_exceeded (exit 69). Existing claims are not
             affected, even if a new quota is lower than their number. Set CLAIMS to unlimited to remove a quota.

@@ -10,7 +10,7 @@ extension Subcommand {
         name: "partitions",
         parameters: [.required("GROUP")],
         flags: Flag.client,
-        summary: "Show the owners and moves of a group's partitions.",
+        summary: "Show the owners and moves of a group's partitions (preview).",
         details: """
             Workers are listed oldest first. Only active ones get partitions. A worker declines a partition whose work
             fails or hangs. Any node may answer, with a state that is at most one second old.

@@ -23,7 +23,7 @@ extension Subcommand {
                 "on-lost", "HOW", "term: send TERM, then KILL after the grace period; kill: send KILL (default term)",
                 choices: ["term", "kill"]),
             .value("grace", "TIME", "time between TERM and KILL (default a quarter of the TTL, at most 10s)"),
-            .value("partitions", "COUNT", "share COUNT partitions with other workers; one command for each owned one"),
+            .value("partitions", "COUNT", "preview: share COUNT partitions with other workers, one command for each"),
             .value("max-hold", "TIME", "end the command after this time, and exit with 124 (default no limit)"),
             .boolean("allow-hidden", "run even where processes of the command cannot be found or ended"),
             .lockDelay,

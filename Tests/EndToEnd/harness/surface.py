@@ -61,6 +61,9 @@ backup save saved
 backup inspect saved
 backup restore saved --data restored --nodes 127.0.0.1 --tls certs/node-127.0.0.1
 backup end-quarantine --force
+journal inspect restored
+bench cycle --connections 1 --count 2
+bench fleet --connections 1 --duration 100ms
 cert create new --nodes a.example
 cert node new b.example
 cert client new worker
@@ -93,21 +96,19 @@ def rows(text):
     return re.findall(r"^  (\S+(?: \S+)*)  +(\S.*)", text, re.MULTILINE)
 
 
-def stable_commands(cluster):
-    return [name for name, summary in rows(cluster.admin.table("help")) if "preview" not in summary]
+def command_names(cluster):
+    return [name for name, _ in rows(cluster.admin.table("help"))]
 
 
-def stable_flags(help_text):
-    return [
-        (flag, meaning) for flag, meaning in rows(help_text.split("\nFlags:\n")[1].split("\n\n")[0]) if "preview" not in meaning
-    ]
+def flags_of(help_text):
+    return rows(help_text.split("\nFlags:\n")[1].split("\n\n")[0])
 
 
 def commands(cluster):
-    for name in stable_commands(cluster):
+    for name in command_names(cluster):
         text = cluster.admin.table(*name.split(), "--help")
         yield f"{name}: {text.splitlines()[0].removeprefix('Usage: ')}"
-        for flag, meaning in stable_flags(text):
+        for flag, meaning in flags_of(text):
             yield f"{name}: {flag}{''.join(re.findall(r' [(]default.*[)]', meaning))}"
 
 
@@ -118,15 +119,13 @@ def variables(cluster):
     )
     yield from (name for name in re.findall(r'[".](LEASE(?:HOLD)?_[A-Z_]*[A-Z])\b', code) if not name.endswith("_FOR_TESTS"))
     for name in ("serve", "gateway"):
-        flags = {flag.split()[0][2:] for flag, _ in stable_flags(cluster.admin.table(name, "--help"))}
+        flags = {flag.split()[0][2:] for flag, _ in flags_of(cluster.admin.table(name, "--help"))}
         yield from (f"LEASEHOLD_SERVE_{flag.upper().replace('-', '_')}" for flag in flags - {"check", "help", "output"})
 
 
 def settings(cluster):
-    previews = re.search(r"previews: ([^.]*)", cluster.admin.table("settings", "set", "--help"))[1].replace("-", "_").split(", ")
     for name, value in cluster.admin.value(None, "settings", "list").items():
-        if name.removesuffix("_ms") not in previews:
-            yield f"{name} = {value}"
+        yield f"{name} = {value}"
 
 
 def error_table():
@@ -187,7 +186,7 @@ def prepare_session(cluster):
 
 
 def command_results(cluster):
-    names, values = stable_commands(cluster), prepare_session(cluster)
+    names, values = command_names(cluster), prepare_session(cluster)
     missing = set(names) - WITHOUT_OWN_KEYS
     for command in SESSION.strip().splitlines():
         (name,) = (name for name in names if f"{command} ".startswith(f"{name} "))

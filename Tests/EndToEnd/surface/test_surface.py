@@ -1,4 +1,4 @@
-"""`Tools/surface.txt` lists the stable surface, so that each change to it is seen in review."""
+"""`Tools/surface.txt` lists all that users can depend on, so that each change to it is seen in review."""
 
 import difflib
 import os
@@ -12,7 +12,7 @@ from harness.secure_cluster import SecureCluster
 
 FILE = TOP / "Tools/surface.txt"
 UPDATE = "UPDATE_SURFACE=1 Tests/EndToEnd/run --debug surface"
-HEADER = f"""The stable surface of Leasehold. Tools/manual/reference/stability.md says what may change.
+HEADER = f"""The public surface of Leasehold, previews included. Tools/manual/reference/stability.md says what may change.
 This file is generated. To update it: {UPDATE}
 """
 OF_PROGRAM = {
@@ -69,7 +69,7 @@ def check_section(title, lines):
         sections[title] = present
         FILE.write_text(HEADER + "".join(f"\n== {each} ==\n\n{sections.get(each, '')}" for each in OF_PROGRAM | OF_LIBRARIES))
         changes = [line for line in changes if line.startswith("-")]
-        advice = "the file was updated, but lost frozen lines. Commit it only if no user can notice, or if they are previews"
+        advice = "the file was updated, but lost these lines. Commit it only if the page about stability allows that"
     if changes:
         pytest.fail("\n".join([f"{title}: {advice}", *changes]), pytrace=False)
 

@@ -2,6 +2,15 @@ import Leasehold
 import LeaseholdTesting
 import Testing
 
+/// The test that the README shows.
+@Test func leaseSurvivesAFailover() async throws {
+    let cluster = InMemoryCluster()
+    let lease = try await cluster.client().acquire("invoices", ttl: .seconds(15))
+    cluster.changeLeader()
+    await cluster.advance(by: .seconds(60))
+    #expect(lease.isHeld)
+}
+
 /// The first worker of the guide `TestingWithFaults.md`. The guide's test must catch its mistake.
 struct FaultGuideMistakeTests {
     func countOrder(_ order: Int, client: LeaseClient, clock: some Clock<Duration>) async throws {

@@ -89,7 +89,7 @@ final class ScenarioTests: XCTestCase {
         assertContains(4_000_000...4_010_000, timeline.refusedWrites.first?[1] ?? 0)
     }
 
-    func testPagesShowTheStoredStory() throws {
+    func testGuideShowsTheStoredStory() throws {
         let top = URL(fileURLWithPath: #filePath).appendingPathComponent("../../..").standardized
         func read(_ path: String) throws -> String {
             try String(contentsOf: top.appending(path: path), encoding: .utf8)
@@ -98,6 +98,5 @@ final class ScenarioTests: XCTestCase {
         let guide = try read("Simulation/Scenarios/README.md")
         assertContains(guide, try read("Simulation/Scenarios/paused-holder.json"))
         assertContains(guide, story)
-        assertContains(story, try XCTUnwrap(read("README.md").components(separatedBy: "…\n").dropFirst().first))
     }
 }

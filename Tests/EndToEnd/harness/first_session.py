@@ -45,7 +45,7 @@ class Terminal:
 def play(dev, line):
     """Returns the three terminals, and the time and description of each step."""
     section = (TOP / "README.md").read_text().split("\n## A first session\n")[1].split("\n## ")[0]
-    run = re.search(r"```sh\n(.*?)\n```", section, re.DOTALL)[1]
+    run = re.search(r"```sh\n(leasehold run .*?)\n```", section, re.DOTALL)[1]
     get, kill, status = re.findall(r"`((?:leasehold|kill) [^`]+)`", section)
     ttl, token = int(re.search(r"--ttl (\d+)s", run)[1]), r"token (\d+)\s"
     environment = line.environment | {"PATH": f"{os.path.dirname(line.binary)}:{os.defpath}", "TERM": "xterm"}

@@ -107,16 +107,21 @@ def sections(measurements):
 
 def readme_table(measurements):
     """The cells have no padding, because the README's word limit would count each bar."""
-    names, cores = ["Leasehold", "etcd", "ZooKeeper"], set()
-    lines = [f"||{'|'.join(names)}|", "|---|" + "--:|" * len(names)]
+    names, cores, lines = ["Leasehold", "etcd", "ZooKeeper"], set(), []
+    versions = {name: set() for name in names}
     for key, label, show in README_ROWS:
         for measurement in measurements:
             if rounds := measurement["figures"].get(key):
                 cells = [scenario_report.figure(Row(label, show, rounds), name) for name in names]
                 lines.append(f"|{label}|{'|'.join(cells)}{' without TLS' if key == 'tls_rate' else ''}|")
                 cores.add(measurement["machine"].partition(" (")[0])
+                for name in names:
+                    versions[name].add(measurement["versions"][name])
+    heading = "|".join(f"{name} {' or '.join(sorted(versions[name]))}" for name in names)
+    table = "\n".join([f"||{heading}|", "|---|" + "--:|" * len(names), *lines])
     conditions = f"of noisy rounds, with default timeouts and three nodes that share one disk and {' or '.join(sorted(cores))}"
-    return f"[Medians]({PAGE.relative_to(TOP)}) {conditions}:\n\n" + "\n".join(lines)
+    clients = "All clients are Go libraries. ZooKeeper's waits are those of `go-zookeeper/zk`; its Java library may do better."
+    return f"[Medians]({PAGE.relative_to(TOP)}) {conditions}:\n\n{table}\n\n{clients}"
 
 
 def replace_section(text, name, content):

@@ -8,6 +8,9 @@ from harness.paths import BUILD, TOP
 #: From level 2 on, acquires of names with this prefix are refused.
 RESERVED_PREFIX = "next/"
 
+#: What every response, and every other message with optional fields, gains.
+OPTIONAL_FIELDS = (7).to_bytes(8, "little")
+
 #: For each file in Sources: a text, and its replacement.
 CHANGES = {
     "LeaseholdCommand/Commands/Dispatcher.swift": ('let version = "', 'let version = "9'),
@@ -17,7 +20,11 @@ CHANGES = {
         f'if settings.level >= 2, command.name.hasPrefix(text: "{RESERVED_PREFIX}") {{ return .refused(.nameReserved) }}\n'
         "let nameHash = claimStore.hash(command.name)",
     ),
-    # Each message that can have optional fields gets one.
+    # An event grows at its end.
+    "LeaseholdWire/Watching/WatchedEvent.swift": (
+        "let size = bytes.count - start",
+        "bytes.append(uint64: 7)\nlet size = bytes.count - start",
+    ),
     "LeaseholdWire/Frames/Fields.swift": ("Fields() { append(uint16: 0) }", "Fields() { append(uint16: 8); append(uint64: 7) }"),
 }
 

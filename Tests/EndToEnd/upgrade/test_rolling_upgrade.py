@@ -6,7 +6,8 @@ import signal
 
 import pytest
 
-from harness import baseline, history, libraries, next_version
+from harness import baseline, history, libraries, next_version, wire
+from harness.client import Connection
 from harness.command_line import CommandLine
 from harness.conformance import Lab
 from harness.driver import check_exclusion
@@ -18,6 +19,21 @@ from harness.workload import background_load, caught_up, holders, report_writers
 pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(1700)]
 
 TTL, PARTITIONS = 15, 12
+#: With the calls of `OldClients`, these commands get every kind of response that has a content.
+READS = """
+get keyed --wide
+list kept/
+history turns
+check keyed --token {token}
+record list
+job list
+partitions group
+settings list
+rule list
+credential list
+node list
+init
+"""
 
 
 class OldClients:
@@ -34,14 +50,14 @@ class OldClients:
         share = PARTITIONS // len(drivers)
         wait_for(lambda: all(len(worker.working) == share for worker in self.workers), 90, "equal shares of the partitions")
         self.tenures += [tenure for worker in self.workers for tenure in worker.tenures if tenure.is_working]
-        self.keyed_claim = self.acquire_with_key(lab.cluster.nodes[1])
+        self.keyed_grant = self.acquire_with_key(lab.cluster.nodes[1])
 
     def acquire_with_key(self, node):
         status, grant = Caller(node.http_address, tls=self.lab.cluster.identity).ask(
             "POST", API + "acquire", {"name": "keyed", "ttl": "1h"}, Idempotency_Key="k"
         )
         assert status == 200, grant
-        return grant["claim"]
+        return {key: grant[key] for key in ("claim", "token")}
 
     @contextlib.contextmanager
     def contending(self):
@@ -63,18 +79,44 @@ class OldClients:
         assert self.line.run("run", "job", "--once-for", job["once_for"], "--", "true")[0] == 0
         assert not any(driver.send("job", **job).result()["ran"] for driver in self.libraries), "the job ran twice"
         for node in self.lab.cluster.running:
-            assert self.acquire_with_key(node) == self.keyed_claim, f"claim of the repeated request at node {node.id}"
+            assert self.acquire_with_key(node) == self.keyed_grant, f"claim of the repeated request at node {node.id}"
+            self.ask_only(node)
         assert len(self.line.value(None, "status")["nodes"]) == 3
         held = holders(self.lab.cluster.client(), "")
         for tenure in self.tenures:
             tenure.check_held()
             assert [token for _, token in held[tenure.names[0]]] == [tenure.token]
 
+    def ask_only(self, node):
+        """The command line stays at its only endpoint, so a follower forwards its requests and the responses."""
+        line = CommandLine(self.line.binary, node.client_address, LEASEHOLD_TLS=self.lab.cluster.identity)
+        for command in READS.strip().splitlines():
+            line.value(None, *command.format(**self.keyed_grant).split())
+        claim = line.value(None, "acquire", "asked")["claim"]
+        line.failure(75, "held", "acquire", "asked")
+        line.value(None, "release", "asked", "--claim", claim)
+
     def wait_for_watches(self, token):
         def has_seen(watch):
             return any(holder["token"] == token for found in watch.observations for holder in found)
 
         wait_for(lambda: all(map(has_seen, self.watches)), 30, f"token {token} in all watches")
+
+
+def optional_fields(cluster, node):
+    """The optional fields of a response that the leader sends through a node."""
+    with contextlib.closing(Connection(node.client_address, tls=cluster.identity, timeout=30)) as connection:
+        connection.send(wire.request(1, wire.GET, wire.get_body(b"keyed"), kind=wire.FORWARDABLE_REQUEST))
+        answer = connection.answer(1, 30)
+    return answer["optional_fields"] if answer["kind"] == "lease" else None
+
+
+def check_new_fields_reach_clients(cluster, next_program):
+    """A follower of either version passes on the fields of its leader, and adds none."""
+    is_next = os.path.samefile(f"/proc/{cluster.leader().pid}/exe", next_program)
+    expected = next_version.OPTIONAL_FIELDS if is_next else b""
+    for node in cluster.running:
+        wait_for(lambda node=node: optional_fields(cluster, node) == expected, 30, f"the leader's fields at node {node.id}")
 
 
 def replace_program(cluster, node, program):
@@ -126,6 +168,8 @@ def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage, target):
                 for leader in ("1", "3"):
                     old.value(None, "node", "transfer-leader", leader)
                     cluster.ready()
+                    if target == "next":
+                        check_new_fields_reach_clients(cluster, new.binary)
                     clients.check()
         for load in writers + loads:
             load.finish()

@@ -28,7 +28,7 @@ LINE_LENGTH = 140
 #: The key, the label and the format of each row in the README.
 README_ROWS = [
     ("killed_worst", "Longest wait: leader process killed", format_gap),
-    ("frozen_worst", "Longest wait: leader's machine frozen", format_gap),
+    ("frozen_worst", "Longest wait: leader process frozen", format_gap),
     ("hand_over", "Hand-over, 5 ms syncs", format_time),
     ("tls_rate", "Acquires/s: Go library, TLS", report.format_rate),
     ("new_cluster", "New cluster's first write", format_time),
@@ -120,7 +120,10 @@ def readme_table(measurements):
     heading = "|".join(f"{name} {' or '.join(sorted(versions[name]))}" for name in names)
     table = "\n".join([f"||{heading}|", "|---|" + "--:|" * len(names), *lines])
     conditions = f"of noisy rounds, with default timeouts and three nodes that share one disk and {' or '.join(sorted(cores))}"
-    clients = "All clients are Go libraries. ZooKeeper's waits are those of `go-zookeeper/zk`; its Java library may do better."
+    clients = (
+        "The clients are Go libraries, except for the first write. Calls to etcd are retried after 500 ms.\n"
+        "ZooKeeper's waits are those of `go-zookeeper/zk`; its Java library may do better."
+    )
     return f"[Medians]({PAGE.relative_to(TOP)}) {conditions}:\n\n{table}\n\n{clients}"
 
 

@@ -4,6 +4,8 @@ import os
 
 import pytest
 
+from harness import loop_volumes
+
 
 class Leases:
     """Leases that a cluster must not lose."""
@@ -29,3 +31,12 @@ class Leases:
 @pytest.fixture
 def leases():
     return Leases()
+
+
+@pytest.fixture
+def private_mounts(stage):
+    """Lets the test create loop volumes. They disappear when the stage has ended its processes."""
+    if not loop_volumes.is_available():
+        pytest.skip("needs the right to mount a loop device")
+    with loop_volumes.private_mounts():
+        yield

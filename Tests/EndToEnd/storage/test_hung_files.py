@@ -1,6 +1,5 @@
 """No file system stops a server without a trace. The server reports a hang while it lasts, and stays alive."""
 
-import contextlib
 import os
 import pathlib
 import shutil
@@ -11,7 +10,7 @@ import pytest
 from harness import processes
 from harness.cluster import Cluster
 from harness.gateway import Caller, reachable, start_gateway
-from harness.network import configure
+from harness.loop_volumes import LoopVolume
 from harness.problems import await_health, await_metric, await_problem
 from harness.secure_cluster import SecureCluster
 from harness.slow_disks import SlowDisks, hanging_file
@@ -134,31 +133,16 @@ def test_node_reports_a_reader_of_its_log_that_hangs_and_counts_the_lost_lines(s
 
 
 @pytest.fixture
-def volume(stage):
-    image, path = f"{stage.directory}/image", f"{stage.directory}/volume"
-    os.mkdir(path)
-    configure("mkfs.ext4", "-q", image, "8m")
-    if processes.run(["mount", "-o", "loop", image, path], 20)[0] != 0:
-        pytest.skip("needs the right to mount a loop device")
-    yield path
-    configure("umount", "--lazy", path)
-
-
-@contextlib.contextmanager
-def frozen(volume):
-    configure("fsfreeze", "--freeze", volume)
-    try:
-        yield
-    finally:
-        configure("fsfreeze", "--unfreeze", volume)
+def volume(stage, private_mounts):
+    return LoopVolume(f"{stage.directory}/volume")
 
 
 @pytest.mark.nightly
 def test_node_serves_and_keeps_its_lines_while_standard_error_hangs(stage, volume):
     cluster = Cluster(stage, "logging", nodes=1)
-    cluster.nodes[1].log = f"{volume}/log"
+    cluster.nodes[1].log = f"{volume.path}/log"
     node = cluster.start()
-    with frozen(volume):
+    with volume.frozen():
         node.process.send_signal(signal.SIGUSR1)
         await_problem(node, "file_hung", "standard error")
         cluster.client().acquire("meanwhile", 60)
@@ -171,7 +155,7 @@ def test_node_serves_and_keeps_its_lines_while_standard_error_hangs(stage, volum
 def test_run_continues_after_a_warning_while_standard_error_hangs(stage, line, volume):
     starts = pathlib.Path(stage.directory, "starts")
     starts.touch()
-    with open(f"{volume}/log", "wb") as log, frozen(volume):
+    with open(f"{volume.path}/log", "wb") as log, volume.frozen():
         command = [stage.binary, "run", "group", "--partitions", "1", "--", "sh", "-c", f"echo >>{starts}; exit 1"]
         runner = processes.start(command, env=line.environment, stderr=log)
         wait_for(lambda: len(starts.read_text()) >= 2, 30, "a second start of the command")

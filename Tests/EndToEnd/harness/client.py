@@ -280,6 +280,15 @@ class Client:
             lambda: wire.update(self.instance, self.sequence, self.newest_seen, claim, name.encode(), value, self.identity)
         )
 
+    def write_record(self, name, content, version):
+        """Replaces a version of the record of a free lease. Returns the new version."""
+        answer = self._command(
+            lambda: wire.write_record(
+                self.instance, self.sequence, self.newest_seen, name.encode(), content, version, self.identity
+            )
+        )
+        return answer["version"]
+
     def get(self, name):
         """Reads a lease from the leader."""
         answer = self.ask(wire.GET, lambda: wire.get_body(name.encode()))

@@ -389,6 +389,8 @@ def _outcome(reader):
         return {"outcome": "updated", "claim": reader.number(8)}
     if kind == 7:
         return {"outcome": "refused", "error": read_error(reader)}
+    if kind == 15:
+        return {"outcome": "record_written", "version": reader.number(8)}
     return {"outcome": kind}
 
 

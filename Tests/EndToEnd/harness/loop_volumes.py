@@ -24,8 +24,9 @@ _library = ctypes.CDLL(None, use_errno=True)
 
 
 def _run(*command):
-    status, _, error = processes.run(list(command), 120)
+    status, output, error = processes.run(list(command), 120)
     assert status == 0, f"{' '.join(command)} failed: {error}"
+    return output
 
 
 def _check(result, what):
@@ -42,11 +43,15 @@ def private_mounts():
     """Moves this thread into a new mount namespace, together with the threads and processes that it starts.
 
     When the last of them has left, the kernel unmounts the volumes and frees their loop devices, even after SIGKILL.
+    In a container, the namespace has no /dev/shm, so the test's stage must be on disk.
     """
     original, directory = os.open("/proc/thread-self/ns/mnt", os.O_RDONLY), os.getcwd()
     try:
         _check(_library.unshare(_CLONE_NEWNS), "creating a mount namespace")
         _run("mount", "--make-rprivate", "/")
+        # A container's /dev lacks the loop devices that the kernel adds after the container's start.
+        if _run("findmnt", "--noheadings", "--output", "FSTYPE", "/dev").split()[-1] != "devtmpfs":
+            _run("mount", "-t", "devtmpfs", "devtmpfs", "/dev")
         yield
     finally:
         # setns refuses a thread that shares its working directory with other threads, and it resets that directory.

@@ -54,7 +54,7 @@ package struct AtomicFile: ~Copyable {
         }
         isCommitted = true
         try convertingErrors { () throws(SystemError) in
-            try FileSystem.synchronizeDirectory(BackupFile.directory(of: path))
+            try FileSystem.synchronizeDirectory(FileSystem.directory(of: path))
         }
     }
 

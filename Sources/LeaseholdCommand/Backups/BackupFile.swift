@@ -125,15 +125,10 @@ package enum BackupFile {
         guard try kind(of: path) == .missing else {
             throw CommandError(.usage, "\(path) already exists and is not overwritten; choose another name")
         }
-        guard try kind(of: directory(of: path)) == .directory else {
-            throw CommandError(.ioError, "\(path) cannot be written: \(directory(of: path)) is not a directory")
+        guard try kind(of: FileSystem.directory(of: path)) == .directory else {
+            throw CommandError(
+                .ioError, "\(path) cannot be written: \(FileSystem.directory(of: path)) is not a directory")
         }
-    }
-
-    /// The directory that contains a path.
-    package static func directory(of path: String) -> String {
-        guard let directory = path.split(atLast: "/")?.before else { return "." }
-        return directory.isEmpty ? "/" : directory
     }
 
     static func kind(of path: String) throws(CommandError) -> FileSystem.Kind {

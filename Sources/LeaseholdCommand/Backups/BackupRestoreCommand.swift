@@ -198,7 +198,8 @@ package struct RestoredNode {
         let lock: File
         let isOwn: Bool
         do throws(SystemError) {
-            try makeDurably(directory)
+            // After a crash, a half-restored directory must not be missing.
+            try FileSystem.makeDirectoryDurably(directory)
             isOwn = try FileSystem.isOwn(directory)
         } catch { throw CommandError(.ioError, "\(directory): \(error)") }
         guard isOwn else {
@@ -246,17 +247,6 @@ package struct RestoredNode {
         throw CommandError(
             .inUse,
             "a restored directory is ready in \(directory), but the running node has not taken it; restart that node")
-    }
-
-    /// Creates a directory and synchronizes its parents first. After a crash, a half-restored directory must not be
-    /// missing.
-    private static func makeDurably(_ directory: String) throws(SystemError) {
-        var parents = [BackupFile.directory(of: directory)]
-        while let last = parents.last, try FileSystem.kind(of: last) == .missing {
-            parents.append(BackupFile.directory(of: last))
-        }
-        try FileSystem.makeDirectory(directory)
-        for parent in parents.reversed() { try FileSystem.synchronizeDirectory(parent) }
     }
 
     package var jsonFields: [JSON.Member] {

@@ -257,7 +257,7 @@ package struct AuthorityFolder: Sendable {
             try FileSystem.synchronizeDirectory(path)
             // A directory replaces nothing but an empty directory. NFS has no other rename for directories.
             try FileSystem.rename(path, to: final)
-            try FileSystem.synchronizeDirectory(BackupFile.directory(of: final))
+            try FileSystem.synchronizeDirectory(FileSystem.directory(of: final))
         } catch { throw CommandError(.ioError, "\(final): \(error)") }
     }
 }

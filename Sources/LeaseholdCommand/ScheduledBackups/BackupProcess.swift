@@ -45,7 +45,7 @@ enum BackupProcess {
         let deadline = SystemClocks.monotonic + timeout
         do throws(SystemError) {
             let child = try ChildProcess.spawn(executable: try CurrentProcess.respawnPath(), options)
-            status = try wait(for: child, writingTo: BackupFile.directory(of: path), until: deadline)
+            status = try wait(for: child, writingTo: FileSystem.directory(of: path), until: deadline)
         } catch { throw CommandError(.ioError, "its process cannot be started: \(error)") }
         if case .exited(let code) = status, let result = Result(rawValue: code) { return result }
         let reason = SystemClocks.monotonic >= deadline ? "took more than an hour" : "has ended (\(status))"
@@ -136,7 +136,7 @@ enum BackupProcess {
     private static func write(_ backup: consuming Backup, to file: borrowing AtomicFile) throws(CommandError)
         -> SnapshotID
     {
-        let directory = BackupFile.directory(of: file.path)
+        let directory = FileSystem.directory(of: file.path)
         var syncedCount = 0
         return try BackupFile.encode(backup) { (bytes, offset) throws(CommandError) in
             try requireSpace(for: bytes.count, in: directory)

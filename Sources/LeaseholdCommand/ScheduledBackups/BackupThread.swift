@@ -146,7 +146,7 @@ struct BackupThread: Sendable {
         let names: [String]
         do throws(SystemError) {
             names = try FileWatchdog.watch(.backups, at: directory) { () throws(SystemError) in
-                try FileSystem.makeDirectory(directory)
+                if try FileSystem.kind(of: directory) != .directory { try FileSystem.makeDirectoryDurably(directory) }
                 return try FileSystem.list(directory)
             }
         } catch { throw CommandError(.ioError, "\(directory): \(error); check --backup-dir") }

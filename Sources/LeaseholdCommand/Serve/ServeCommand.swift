@@ -117,7 +117,7 @@ extension Subcommand {
             throw CommandError(.ioError, "--data needs a directory, not \(configuration.directory)")
         }
         guard let path = configuration.auditFile else { return }
-        let (kind, parent) = (try BackupFile.kind(of: path), BackupFile.directory(of: path))
+        let (kind, parent) = (try BackupFile.kind(of: path), FileSystem.directory(of: path))
         let hasParent = try BackupFile.kind(of: parent) == .directory
         guard kind == .file || kind == .missing && (hasParent || parent == configuration.directory) else {
             throw CommandError(.ioError, "--audit needs a regular file in a directory that exists, not \(path)")

@@ -216,7 +216,10 @@ package struct Server: ~Copyable {
     /// Creates the data directory if needed, and locks it.
     private static func lock(_ directory: String) throws(ServerError) -> DirectoryLock {
         SignalQueue.ignoreBrokenPipes()
-        do throws(SystemError) { try FileSystem.makeDirectory(directory) } catch {
+        do throws(SystemError) {
+            // The parent of an existing directory may be unreadable, so that it cannot be synchronized.
+            if try FileSystem.kind(of: directory) != .directory { try FileSystem.makeDirectoryDurably(directory) }
+        } catch {
             throw .ioError("\(directory): \(error)")
         }
         do throws(DirectoryLockError) { return try DirectoryLock(directory) } catch {

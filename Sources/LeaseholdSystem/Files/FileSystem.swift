@@ -51,6 +51,21 @@ package enum FileSystem {
         }
     }
 
+    /// Like ``makeDirectory(_:)``, and the new directories survive a power loss. That needs the right to read their
+    /// parents.
+    package static func makeDirectoryDurably(_ path: String) throws(SystemError) {
+        var parents = [directory(of: path)]
+        while let last = parents.last, try kind(of: last) == .missing { parents.append(directory(of: last)) }
+        try makeDirectory(path)
+        for parent in parents.reversed() { try synchronizeDirectory(parent) }
+    }
+
+    /// The directory that contains a path.
+    package static func directory(of path: String) -> String {
+        guard let directory = path.split(atLast: "/")?.before else { return "." }
+        return directory.isEmpty ? "/" : directory
+    }
+
     /// Renames a file and replaces an existing one. Durable after the directory is synchronized.
     package static func rename(_ old: String, to new: String) throws(SystemError) {
         _ = try syscall(.rename) { unsafe leasehold_rename(old, new) }

@@ -58,21 +58,27 @@ final class ScenarioTests: XCTestCase {
         }
     }
 
-    func testProcessOnBothSidesOfAPartitionBelongsToTheSmallerSide() throws {
-        for (target, otherSide, targetCount) in [("nodes", "leader", 2), ("leader", "nodes", 1)] {
-            let fault = #"{"at": "2s", "partition": "\#(target)", "from": "\#(otherSide)"}"#
-            let report = try run(fault, duration: "4s")
-            XCTAssertEqual(report.story?.targets.map(\.count), [targetCount])
-            assertContains(ScenarioReport.lines(of: report).joined(), "steps down")
+    func testProcessThatOneSideOfAPartitionNamesLeavesTheGroupOnTheOtherSide() throws {
+        let cases = [
+            (sides: #""partition": "nodes", "from": "leader""#, targetCount: 2, hasElection: true),
+            (sides: #""partition": "leader", "from": "nodes""#, targetCount: 1, hasElection: true),
+            (sides: #""partition": "nodes", "from": "follower""#, targetCount: 2, hasElection: false),
+            (sides: #""partition": "follower", "from": "nodes""#, targetCount: 1, hasElection: false),
+        ]
+        for (sides, targetCount, hasElection) in cases {
+            let report = try run(#"{"at": "2s", \#(sides)}"#, duration: "4s")
+            XCTAssertEqual(report.story?.targets.map(\.count), [targetCount], sides)
+            XCTAssertEqual(ScenarioReport.lines(of: report).joined().contains("steps down"), hasElection, sides)
         }
     }
 
-    func testRetransmissionsAreLostTooAndBackOff() throws {
+    func testRetransmissionsBackOffWhileTheLossLasts() throws {
         let recorder = TraceRecorder()
-        _ = try run(#"{"at": "2s", "lost-packets": "nodes", "share": "50%"}"#, duration: "5s", recorder: recorder)
+        let fault = #"{"at": "2s", "until": "4s", "lost-packets": "nodes", "share": "50%"}"#
+        _ = try run(fault, duration: "4s", recorder: recorder)
         let longestDelay = recorder.events.filter { $0.kind == .sent }.map(\.value).max() ?? 0
-        // One in 16 packets is lost four times, and then waits for 0.2 + 0.4 + 0.8 + 1.6 s.
-        XCTAssertGreaterThanOrEqual(longestDelay, 3_000_000_000)
+        // A packet that is lost four times waits for 0.2 + 0.4 + 0.8 + 1.6 s. By then, the fault has ended.
+        assertContains(3_000_000_000...3_100_000_000, longestDelay)
     }
 
     func testTimelineHasTheNameTheStoryAndTheRefusedWrites() throws {

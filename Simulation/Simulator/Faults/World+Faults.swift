@@ -310,7 +310,10 @@ extension World {
     private func change(_ path: Int, by fault: Fault) {
         let strength = UInt64(max(0, fault.strength))
         switch fault.kind {
-        case .loss: network.paths[path].loss = max(network.paths[path].loss, strength)
+        case .loss:
+            let end = (UInt64(max(0, fault.at)) + UInt64(max(0, fault.lasts))) * 1_000_000
+            network.paths[path].loss = max(network.paths[path].loss, strength)
+            network.paths[path].lossEndsAt = max(network.paths[path].lossEndsAt, end)
         case .duplication: network.paths[path].duplication = max(network.paths[path].duplication, strength)
         case .replay: network.paths[path].replay = max(network.paths[path].replay, strength)
         case .reordering: network.paths[path].reordering = max(network.paths[path].reordering, strength)

@@ -67,6 +67,8 @@ struct PathState: Hashable {
     var lossyBlocks = 0
     /// Lost packets per 10,000.
     var loss: UInt64 = 0
+    /// True time at which the last fault that loses packets is planned to end.
+    var lossEndsAt: UInt64 = 0
     var duplication: UInt64 = 0
     var replay: UInt64 = 0
     var reordering: UInt64 = 0

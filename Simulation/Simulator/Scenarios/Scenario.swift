@@ -52,6 +52,8 @@ package struct Scenario: Codable, Hashable, Sendable {
     enum Target: Codable, Hashable, Sendable {
         case leader, follower, holder
         case processes([Int])
+
+        var isGroup: Bool { if case .processes(let indices) = self { indices.count > 1 } else { false } }
     }
 
     struct Step: Codable, Hashable, Sendable {

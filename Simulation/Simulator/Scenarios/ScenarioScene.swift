@@ -158,18 +158,18 @@ final class ScenarioScene {
     /// The targets of a fault, and the other side if it is a fault of the network.
     ///
     /// Losses and delays affect each link between a target and another process of the other side, so a process can be
-    /// on both sides. In a partition, such a process stays on the smaller side, which has named it more specifically.
+    /// on both sides. In a partition, a process that one side names alone leaves the group on the other side.
     private func findSides(of step: Scenario.Step) throws(Obstacle) -> (targets: [Int], others: [Int]) {
-        let namedOthers = try find(step.others.filter { $0 != .follower }, besides: [])
+        let namedOthers = try find(step.others.filter { !$0.isGroup && $0 != .follower }, besides: [])
         var targets = try find(step.targets, besides: namedOthers)
         guard step.kind.isOfNetwork else { return (targets, []) }
-        var others = step.others.isEmpty ? Array(world.processes.indices) : try find(step.others, besides: targets)
-        if step.kind.isPartition, others.count < targets.count {
-            targets.removeAll(where: others.contains)
-        } else if step.kind.isPartition || targets.count == 1 {
-            others.removeAll(where: targets.contains)
-        }
-        guard !others.isEmpty else { throw Obstacle(reason: "no process is left for the other side") }
+        let singleTargets = try find(step.targets.filter { !$0.isGroup }, besides: namedOthers)
+        let singleOthers = try find(step.others.filter { !$0.isGroup }, besides: singleTargets)
+        var others = try find(step.others, besides: singleTargets)
+        if step.others.isEmpty { others = Array(world.processes.indices) }
+        if step.kind.isPartition { targets.removeAll { singleOthers.contains($0) && !singleTargets.contains($0) } }
+        if step.kind.isPartition || targets.count == 1 { others.removeAll(where: targets.contains) }
+        guard !targets.isEmpty, !others.isEmpty else { throw Obstacle(reason: "no process is left for the other side") }
         return (targets, others)
     }
 

@@ -77,15 +77,16 @@ extension World {
 
     /// How long a lost packet of a stream waits until a retransmission gets through.
     ///
-    /// A scenario must predict real outcomes. So its retransmissions are lost too, and each one doubles the timeout
-    /// (RFC 6298, section 5.5), until the ninth arrives after 102 s. In other runs, the first retransmission arrives.
+    /// A scenario must predict real outcomes. So its retransmissions are lost too while the fault lasts, and each loss
+    /// doubles the timeout (RFC 6298, section 5.5). The ninth retransmission, after 102 s, always arrives. In other
+    /// runs, the first one does.
     private func retransmissionDelay(_ from: Int, _ to: Int, _ count: UInt64, _ state: PathState) -> UInt64 {
         var timeout = 200_000_000 + UInt64(slowdown?.roundTrip ?? 0) * 1_000_000
         var delay = timeout
         guard plan.scenario != nil else { return delay }
         var random = choices.randomSource(.loss, from, to, count)
         for _ in 2...9 {
-            guard random.chance(state.loss, in: 10_000) else { break }
+            guard now + delay < state.lossEndsAt, random.chance(state.loss, in: 10_000) else { break }
             timeout *= 2
             delay += timeout
         }

@@ -23,17 +23,23 @@ let relaxed: [SwiftSetting] = [
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-/// Most of `swift test` is spent compiling. One job for a target saves a quarter of its time, and leaving out the
-/// compiler's self-checks saves a further tenth. A later compiler may refuse these flags. So they apply only to debug
-/// builds, and only to targets that users of the two libraries do not compile.
+/// Most of `swift test` is spent compiling. Leaving out the compiler's self-checks saves a tenth of that time. A later
+/// compiler may refuse these flags. So they apply only to debug builds, and only to targets that users of the two
+/// libraries do not compile.
+let withoutSelfChecks = [
+    "-sil-verify-none", "-disable-llvm-verify", "-disable-round-trip-debug-types", "-disable-ast-verifier",
+    "-disable-sil-ownership-verifier",
+].flatMap { ["-Xfrontend", $0] }
+
+/// One job for a target saves more time.
 let quickDebugBuild: [SwiftSetting] = [
-    .unsafeFlags(
-        [
-            "-whole-module-optimization", "-num-threads", "2", "-no-emit-module-separately-wmo",
-            "-disable-batch-mode", "-Xfrontend", "-sil-verify-none", "-Xfrontend",
-            "-disable-llvm-verify", "-Xfrontend", "-disable-round-trip-debug-types",
-            "-Xfrontend", "-disable-ast-verifier", "-Xfrontend", "-disable-sil-ownership-verifier",
-        ], .when(configuration: .debug))
+    .unsafeFlags(["-driver-batch-count", "1"] + withoutSelfChecks, .when(configuration: .debug))
+]
+
+/// Compiling a target as a whole saves a further fifth. But the compiler then prints a remark that no flag suppresses,
+/// so only the tests are compiled in this way.
+let wholeModule = [
+    "-whole-module-optimization", "-num-threads", "2", "-no-emit-module-separately-wmo", "-disable-batch-mode",
 ]
 
 /// CI runs the simulator's tests with the optimized libraries that it has built anyway. Those tests use `@testable`.
@@ -47,7 +53,7 @@ let withoutOrigin: [LinkerSetting] = [
     .unsafeFlags(["-ld-path=\(Context.packageDirectory)/Tools/scripts/link-without-origin"], .when(platforms: [.linux]))
 ]
 
-let forTests = relaxed + quickDebugBuild
+let forTests = relaxed + [.unsafeFlags(wholeModule + withoutSelfChecks, .when(configuration: .debug))]
 
 /// The pure targets, lowest first: each may import those before it and nothing else.
 let pure: [Target] = [
@@ -181,7 +187,7 @@ let simulation: [Target] = [
 /// third of the time.
 let tests: [Target] = [
     .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
-    .testTarget(name: "TestSupport", dependencies: ["LeaseholdBase"], swiftSettings: relaxed + quickDebugBuild),
+    .testTarget(name: "TestSupport", dependencies: ["LeaseholdBase"], swiftSettings: forTests),
     .testTarget(name: "LeaseholdBaseTests", dependencies: ["LeaseholdBase", "TestSupport"], swiftSettings: forTests),
     .testTarget(name: "RaftTests", dependencies: ["LeaseholdBase", "Raft", "TestSupport"], swiftSettings: forTests),
     .testTarget(

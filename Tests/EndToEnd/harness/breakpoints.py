@@ -99,6 +99,6 @@ class DiskCalls:
         """Returns the node and the call of a report. Both are None if it concerns no node."""
         verb, *paths = message.split("\t")
         for node in self._nodes:
-            if paths and paths[0].startswith(os.path.dirname(node.data) + "/"):
+            if paths and f"{paths[0]}/".startswith(os.path.dirname(node.data) + "/"):
                 return node, " ".join([verb, *(os.path.relpath(path, node.data) for path in paths)])
         return None, None

@@ -94,7 +94,8 @@ class LoopVolume:
     @contextlib.contextmanager
     def frozen(self):
         """Blocks all writes."""
-        _run("fsfreeze", "--freeze", self.path)
+        with self._own_file_system():
+            _run("fsfreeze", "--freeze", self.path)
         try:
             yield
         finally:
@@ -105,12 +106,18 @@ class LoopVolume:
 
         With `flushes_log`, the file system first commits its own log. New names and renames then survive without their data.
         """
+        with self._own_file_system() as descriptor:
+            fcntl.ioctl(descriptor, _SHUTDOWN, struct.pack("I", _LOG_FLUSH if flushes_log else _NO_LOG_FLUSH))
+
+    @contextlib.contextmanager
+    def _own_file_system(self):
+        """Opens the mount point. Fails unless the volume is mounted there, which protects the machine's own disk."""
         descriptor = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
         try:
-            # The same call would shut down the machine's own disk. So check the descriptor, whose file system cannot change.
+            # Check the descriptor and not the path, because the file system of a descriptor cannot change.
             if not self._is_in_image(descriptor):
-                raise ForeignFileSystem(f"{self.path} was not shut down, because it is not on a loop device of {self.image}")
-            fcntl.ioctl(descriptor, _SHUTDOWN, struct.pack("I", _LOG_FLUSH if flushes_log else _NO_LOG_FLUSH))
+                raise ForeignFileSystem(f"{self.path} is not on a loop device of {self.image}")
+            yield descriptor
         finally:
             os.close(descriptor)
 

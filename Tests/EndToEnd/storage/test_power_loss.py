@@ -27,7 +27,7 @@ three_nodes = pytest.mark.parametrize("nodes", [3], ids=["three_nodes"])
 
 SYNC_BATCH = "sync journal/*.seg"
 NEW_SEGMENT = ["sync journal/spare.tmp", "rename journal/spare.tmp journal/*.seg", "sync journal", SYNC_BATCH]
-FIRST_START = ["sync journal/spare.tmp", "sync journal", "sync identity.tmp", "sync ."]
+FIRST_START = ["sync ..", "sync journal/spare.tmp", "sync journal", "sync identity.tmp", "sync ."]
 RECOVERY = ["sync journal/recovery.tmp", "rename journal/recovery.tmp journal/*.seg", "sync journal", SYNC_BATCH]
 SNAPSHOT = [
     "sync journal/snapshot.tmp",
@@ -63,7 +63,7 @@ def file_system(request):
 
 @pytest.fixture(params=[False, True], ids=["log_lost", "log_flushed"])
 def flushes_log(request):
-    """Losing the file system's log exposes a missing sync of a directory. Flushing it exposes a rename before a file's sync."""
+    """Losing the file system's log can expose a missing sync of a directory, and flushing it a rename before a file's sync."""
     return request.param
 
 

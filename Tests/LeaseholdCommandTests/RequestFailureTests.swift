@@ -76,7 +76,7 @@ final class RequestFailureTests: XCTestCase {
             var reader = ByteReader(error.span.bytes)
             let declined = try LeaseError(decoding: &reader)
             try reader.expectEnd()
-            let refusal: [UInt8] = [1, 120, errorClass.rawValue, 0, 0, 0, 0, 0, 0, 0, 0, 0]
+            let refusal: [UInt8] = [1, 120, errorClass.rawValue, 0, 0, 0, 0, 0, 0, 0]
             let refused = try Refusal(decoding: refusal.span.bytes)
             for found in [failure(.declined(declined)), failure(.refused(refused))] {
                 XCTAssertEqual(found.code, .unrecognized)

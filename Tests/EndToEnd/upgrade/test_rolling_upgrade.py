@@ -19,7 +19,7 @@ from harness.workload import background_load, caught_up, holders, report_writers
 pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(1700)]
 
 TTL, PARTITIONS = 15, 12
-#: With the calls of `OldClients`, these commands get every kind of response that has a content.
+#: With the calls of `OldClients`, these commands send every kind of read that a client has.
 READS = """
 get keyed --wide
 list kept/

@@ -25,7 +25,7 @@ class Error:
 
     @property
     def native_body(self):
-        """The kind, the empty optional fields and the body of a response of the native protocol, or None if that has no such error."""
+        """A response of the native protocol from its kind on, or None if that protocol has no such error."""
         class_number, details = _CLASSES.index(self.error_class) + 1, _DETAILS.get(self.code, b"")
         if self.code in _REFUSALS:
             code = bytes([len(self.code)]) + self.code.encode()

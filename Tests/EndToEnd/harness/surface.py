@@ -63,7 +63,7 @@ backup restore saved --data restored --nodes 127.0.0.1 --tls certs/node-127.0.0.
 backup end-quarantine --force
 journal inspect restored
 bench cycle --connections 1 --count 2
-bench fleet --connections 1 --duration 100ms
+bench fleet --connections 1 --duration 1s
 cert create new --nodes a.example
 cert node new b.example
 cert client new worker

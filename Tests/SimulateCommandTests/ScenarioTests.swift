@@ -62,6 +62,7 @@ final class ScenarioTests: XCTestCase {
         let cases = [
             (sides: #""partition": "nodes", "from": "leader""#, targetCount: 2, hasElection: true),
             (sides: #""partition": "leader", "from": "nodes""#, targetCount: 1, hasElection: true),
+            (sides: #""partition": "nodes", "from": "nodes""#, targetCount: 3, hasElection: true),
             (sides: #""partition": "nodes", "from": "follower""#, targetCount: 2, hasElection: false),
             (sides: #""partition": "follower", "from": "nodes""#, targetCount: 1, hasElection: false),
         ]
@@ -70,6 +71,12 @@ final class ScenarioTests: XCTestCase {
             XCTAssertEqual(report.story?.targets.map(\.count), [targetCount], sides)
             XCTAssertEqual(ScenarioReport.lines(of: report).joined().contains("steps down"), hasElection, sides)
         }
+    }
+
+    func testClusterWithoutReachableClientsIsIdleAndHasNoOutage() throws {
+        let story = ScenarioReport.lines(of: try run(#"{"at": "2s", "partition": "nodes"}"#, duration: "6s")).joined()
+        assertContains(story, "client 1 loses job")
+        assertNotContains(story, "outage")
     }
 
     func testRetransmissionsBackOffWhileTheLossLasts() throws {

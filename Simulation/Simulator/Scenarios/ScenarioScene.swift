@@ -91,7 +91,7 @@ final class ScenarioScene {
             try checkIsUnaffected(world.processes[target], by: step.kind)
         }
 
-        let otherSide = step.others.isEmpty ? nil : names(of: others)
+        let otherSide = step.others.isEmpty ? nil : others == targets ? "each other" : names(of: others)
         let beginning = step.sentences(about: names(of: targets, withRoles: true), others: otherSide).beginning
         let end = step.sentences(about: names(of: targets), others: otherSide).end
         tell(beginning, isFault: true)
@@ -158,7 +158,8 @@ final class ScenarioScene {
     /// The targets of a fault, and the other side if it is a fault of the network.
     ///
     /// Losses and delays affect each link between a target and another process of the other side, so a process can be
-    /// on both sides. In a partition, a process that one side names alone leaves the group on the other side.
+    /// on both sides. In a partition, a process that one side names alone leaves the group on the other side. If
+    /// both sides are the same group, the fault affects all links within it.
     private func findSides(of step: Scenario.Step) throws(Obstacle) -> (targets: [Int], others: [Int]) {
         let namedOthers = try find(step.others.filter { !$0.isGroup && $0 != .follower }, besides: [])
         var targets = try find(step.targets, besides: namedOthers)
@@ -166,6 +167,7 @@ final class ScenarioScene {
         let singleTargets = try find(step.targets.filter { !$0.isGroup }, besides: namedOthers)
         let singleOthers = try find(step.others.filter { !$0.isGroup }, besides: singleTargets)
         var others = try find(step.others, besides: singleTargets)
+        if others == targets, targets.count > 1 { return (targets, others) }
         if step.others.isEmpty { others = Array(world.processes.indices) }
         if step.kind.isPartition { targets.removeAll { singleOthers.contains($0) && !singleTargets.contains($0) } }
         if step.kind.isPartition || targets.count == 1 { others.removeAll(where: targets.contains) }
@@ -258,7 +260,7 @@ final class ScenarioScene {
     }
 
     private func observeCommits() {
-        let hasHealthyClient = clients.contains { activeFaults(of: $0.processIndex).isEmpty }
+        let hasHealthyClient = clients.contains { isHealthy(client: $0.processIndex) }
         let isIdle = leader != nil && !hasHealthyClient && world.checks.claims.activeClaimCount == 0
         if world.checks.committedIndex > lastCommit.index || isIdle {
             if isInOutage { tell("the outage ends, \(roundedSeconds(now - lastCommit.at)) after the last commit") }
@@ -268,6 +270,14 @@ final class ScenarioScene {
             isInOutage = true
             tell("outage: the cluster has committed nothing since \(roundedSeconds(lastCommit.at))")
         }
+    }
+
+    /// A fault whose targets are the nodes can cut a client off too.
+    private func isHealthy(client: Int) -> Bool {
+        let reachesANode = world.nodes.indices.contains { node in
+            !world.isBlocked(from: client, to: node) && !world.isBlocked(from: node, to: client)
+        }
+        return reachesANode && activeFaults(of: client).isEmpty
     }
 
     private func observeLeases(for interval: Int) {

@@ -13,7 +13,11 @@ extension Page {
           const mark = time => () => { view.marked = time; draw(); };
           for (const name of ["pointerenter", "focus"]) button.addEventListener(name, mark(at));
           for (const name of ["pointerleave", "blur"]) button.addEventListener(name, mark(null));
-          button.addEventListener("click", () => show(at - 2e6, at + 2e6));
+          button.addEventListener("click", () => {
+            show(at - 2e6, at + 2e6);
+            // In a narrow window, the story is below the picture.
+            main.scrollIntoView({ block: "nearest" });
+          });
           const item = element("li", "");
           item.append(button);
           return item;

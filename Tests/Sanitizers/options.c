@@ -3,4 +3,6 @@
 
 const char *__tsan_default_options(void) { return "log_path='" REPORTS "'"; }
 
-const char *__asan_default_options(void) { return "log_path='" REPORTS "'"; }
+// The search for leaks is off, because it reports live memory: Swift stores the case of an enum in the spare bits of a pointer,
+// which the sanitizer then does not recognize. It also cannot run under strace. The soak test watches the heap instead.
+const char *__asan_default_options(void) { return "log_path='" REPORTS "':detect_leaks=0"; }

@@ -16,6 +16,8 @@ struct RecoveryPhase {
     static let timeLimit = Nanoseconds.seconds(600)
     /// A journal looks for free space at least every 32 s.
     private static let spaceTimeLimit = Nanoseconds.seconds(40)
+    /// For how long after an unblock a client may still report its earlier refusals, as `security.md` states.
+    private static let unblockTime = Nanoseconds.seconds(5)
 
     let world: World
     /// What did not happen.
@@ -98,6 +100,7 @@ struct RecoveryPhase {
         if let operating = world.clients.first, world.plan.identities?.rightsInterval != nil {
             operating.restoreRights(world)
             expect("the rights are not restored") { [world] in world.checks.claims.rights.areRestored }
+            world.run(for: Self.unblockTime)
         }
         // The journal asks again for space that it could not allocate, and the repaired disks have it.
         expect("a journal has no space", within: Self.spaceTimeLimit) { [healed] in

@@ -93,7 +93,7 @@ class OldClients:
         for command in READS.strip().splitlines():
             line.value(None, *command.format(**self.keyed_grant).split())
         claim = line.value(None, "acquire", "asked")["claim"]
-        line.failure(75, "held", "acquire", "asked")
+        line.failure(75, "held", "acquire", "asked", keys=["name", "holder", "token", "remaining_ms"])
         line.value(None, "release", "asked", "--claim", claim)
 
     def wait_for_watches(self, token):

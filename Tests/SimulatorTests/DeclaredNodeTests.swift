@@ -5,6 +5,7 @@ import Raft
 import TestSupport
 import XCTest
 
+@testable import DiskSimulator
 @testable import Simulator
 
 /// Whole clusters of declared nodes, in scenes that the profile `declared` does not check.
@@ -41,6 +42,23 @@ final class DeclaredNodeTests: XCTestCase {
         for node in world.nodes.prefix(2) { world.crash(node, losingPower: false) }
         world.startAll()
         XCTAssertTrue(world.run(for: .seconds(4)) { world.nodes.allSatisfy { $0.replica?.connectedPeers.count == 2 } })
+        XCTAssertEqual(world.violations, [])
+    }
+
+    /// Seed 13001789 expected the node to refuse a start, although it no longer uses the damaged file.
+    func testEmptyNodeLeavesItsDamagedJournalBehindWhenItJoins() {
+        let world = running()
+        let node = world.nodes[2]
+        world.loseDisk(of: node)
+        world.start(node)
+        let file = "journal/0000000000000001.seg"
+        node.disk.corrupt([DamagedRange(file: file, offset: 76, bytes: [1, 2, 3, 4])], isVisible: true)
+        world.atlas.record(
+            .init(
+                nodeIndex: 2, kind: .rot, file: file, ranges: [76..<80], offsets: [], damagedAt: world.now,
+                mustBeDetected: true))
+        XCTAssertNotNil(world.atlas.undetectedDamage(of: 2, on: node.disk))
+        XCTAssertTrue(world.run(for: .seconds(60)) { node.replica?.isInitialized == true })
         XCTAssertEqual(world.violations, [])
     }
 

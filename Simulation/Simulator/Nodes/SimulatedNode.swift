@@ -130,7 +130,7 @@ package final class SimulatedNode: SimulatedProcess {
         configuration.heartbeat = .milliseconds(Int64(world.plan.process.heartbeat))
         driver = NodeDriver()
         // Check before the start, because a start that misses the damage may overwrite it.
-        let damage = world.atlas.undetectedDamage(of: processIndex, on: disk)
+        let damage = damageToDetect(world)
         do throws(JournalError) {
             let replica = try Replica.open(
                 configuration, disk: &disk, seed: world.choices.bits(.seed, processIndex, choiceKey),
@@ -169,6 +169,14 @@ package final class SimulatedNode: SimulatedProcess {
                     .recoveryLosesNothing, by: label, "does not start: \(error.description)", "its disk is not damaged")
             }
         }
+    }
+
+    /// The damage for which the next start must be refused. Files that a staged directory replaces do not count.
+    private func damageToDetect(_ world: World) -> FaultAtlas.Entry? {
+        guard world.atlas.isDamaged(processIndex) else { return nil }
+        var copy = disk
+        _ = try? DirectoryReplacement.complete(on: &copy)
+        return world.atlas.undetectedDamage(of: processIndex, on: copy)
     }
 
     /// Whether the cluster uses commands that the program does not understand. A planned upgrade never leads to that.

@@ -52,6 +52,24 @@ final class ClockDriftTests: XCTestCase {
         }
     }
 
+    /// Seed 13001652 found a leader that chose a flapping voter each time that it was elected again.
+    func testLeaderWithWrongDateAvoidsAVoterThatWasJustCutOff() throws {
+        try skipUnlessOptimized()
+        forEachCase([1, 2]) { offset in
+            let world = cluster(3, rates: [])
+            let first = try XCTUnwrap(leader(world))
+            let (unsteady, steady) = ((first + offset) % 3, (first + 3 - offset) % 3)
+            for isCut in [false, true, false] {
+                world.cut([unsteady], [first, steady], isCut)
+                world.run(for: .seconds(2))
+            }
+            world.nodes[first].clock.jumpWall(by: 3_600)
+            world.run(for: .seconds(2))
+            XCTAssertEqual(leader(world), steady)
+            XCTAssertEqual(world.violations, [])
+        }
+    }
+
     func testClocksWithinBoundsAreAccepted() throws {
         try skipUnlessOptimized()
         let world = cluster(3, rates: [9_900, -9_900, 0])

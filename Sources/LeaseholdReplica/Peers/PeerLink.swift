@@ -236,7 +236,7 @@ struct PeerLink: Sendable {
     /// On a lossy network a new connection may be stuck too. So the first handshakes time out early. Later ones get
     /// more time, because the other process may still be starting.
     private func handshakeDeadline(since: MonotonicTime) -> MonotonicTime {
-        guard since < lossyUntil else { return since + ReplicaLimits.handshakeTimeout }
+        guard isLossy(at: since) else { return since + ReplicaLimits.handshakeTimeout }
         let timeout = responseTimeout(at: since) * (2 << Int64(min(failures, 5)))
         return since + min(timeout, ReplicaLimits.handshakeTimeout)
     }
@@ -308,6 +308,9 @@ struct PeerLink: Sendable {
         replacement = .idle(until: now)
     }
 
+    /// Whether a response was late within ``LinkTimeouts/lossyPeriod`` before a time.
+    func isLossy(at time: MonotonicTime) -> Bool { time < lossyUntil }
+
     /// Records how long a response took.
     mutating func recordRoundTrip(_ time: Nanoseconds, now: MonotonicTime) {
         // A retransmission takes at least 50 ms, and stands out.
@@ -328,13 +331,13 @@ struct PeerLink: Sendable {
     }
 
     private func probeInterval(now: MonotonicTime) -> Nanoseconds {
-        now < lossyUntil ? timeouts.lossyProbeInterval : timeouts.probeInterval
+        isLossy(at: now) ? timeouts.lossyProbeInterval : timeouts.probeInterval
     }
 
     /// How long a response may take to something sent at a time: at least two round trips, and not much more on a lossy
     /// link.
     private func responseTimeout(at time: MonotonicTime) -> Nanoseconds {
-        max(time < lossyUntil ? timeouts.lossyProbeInterval : timeouts.redialTimeout, roundTrip * 2)
+        max(isLossy(at: time) ? timeouts.lossyProbeInterval : timeouts.redialTimeout, roundTrip * 2)
     }
 
     // MARK: Lost connections

@@ -152,14 +152,19 @@ extension Replica {
         let mayTransfer = health.date.allowsTransfer(isLeader: raft.isLeader, now: now.monotonic)
         guard health.date.update(peers, raft.membership, now: now, &output), mayTransfer,
             !health.date.outvoting.isEmpty,
-            stopState == .running, !raft.isTransferring,
-            let target = verdict?.bestSuccessor(
-                of: raft, where: { $0.isCaughtUp && health.date.outvoting.contains($0.id) })
+            stopState == .running, !raft.isTransferring, let target = successorWithCorrectDate(now: now.monotonic)
         else { return }
         health.date.recordTransfer(now: now.monotonic)
         log(.info, "clock_transfer", "transferring leadership to node \(target), which has the date of the majority")
         startTransfer(to: target, now: now)
         processRaftEffects(now: now)
+    }
+
+    /// A wrong date is no emergency. So a voter whose link comes and goes is left out: its failure would be an outage.
+    private func successorWithCorrectDate(now: MonotonicTime) -> NodeID? {
+        verdict?.bestSuccessor(of: raft) {
+            $0.isCaughtUp && health.date.outvoting.contains($0.id) && peers[$0.id]?.isLossy(at: now) == false
+        }
     }
 
     // MARK: Messages

@@ -74,6 +74,9 @@ extension Plan {
         if random.chance(1, in: 4) { drawn.watches = random.integer(in: 0...3) }
         if random.chance(1, in: 6) { drawn.forwardedRequests = random.integer(in: 0...2) }
         if random.chance(1, in: 6) { drawn.pendingReads = random.integer(in: 0...2) }
+        // A gateway behind a load balancer may reach only followers. If they forward no acquire, it cannot learn that the
+        // table of keys is full.
+        if drawn.forwardedRequests == 0 { drawn.usesManyKeys = false }
         http = drawn
         if random.chance(1, in: 3) {
             identities = IdentityPlan()

@@ -340,6 +340,22 @@ final class LogReplayTests: XCTestCase {
         XCTAssertEqual(violated(fixture.lastCall(is: .notDone), fixture), [.requestsTakeEffectOnce])
     }
 
+    func testManagedAcquireIsWithoutEffectOnlyOnceItsClaimHasExpired() {
+        forEachCase([true, false]) { hasExpired in
+            var fixture = held()
+            let (header, acquire) = (fixture.makeHeader(2), Acquire(name: "b", holder: "c2", ttl: .seconds(1)))
+            let number = fixture.begin(2, .acquire(acquire, isManaged: true), header.request)
+            fixture.commit(Command(header, .acquire(acquire)))
+            fixture.wait(hasExpired ? 2_000 : 500)
+            fixture.pulse()
+            fixture.wait(1)
+            fixture.history.recordCompletion(of: number, .notDone, at: fixture.now)
+            fixture.wait(2_000)
+            fixture.pulse()
+            XCTAssertEqual(violated(fixture.history, fixture), (hasExpired ? [] : [.requestsTakeEffectOnce]))
+        }
+    }
+
     func testCompletedRequestWithoutEntryIsFound() {
         var fixture = held()
         let acquire = Acquire(name: "b", holder: "c1", ttl: .seconds(1))

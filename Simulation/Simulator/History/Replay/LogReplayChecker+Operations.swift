@@ -52,8 +52,10 @@ extension LogReplayChecker {
         case .notDone:
             // A position in the queue, or a claim that expired before its client knew of it, is not a lasting effect.
             // The client asks again with a new request and may cancel that one.
-            let hasRunOut = operation.isRepeatedAfterExpiry && requestAttempts.contains { $0.outcome.isExpiration }
-            if let effect = effects.first, !indeterminate.contains(number), !effect.outcome.isQueued, !hasRunOut {
+            guard let effect = effects.first, !indeterminate.contains(number) else { return }
+            let hasRunOut =
+                operation.isRepeatedAfterExpiry && hasExpired(effect.outcome.acquiredClaim, by: operation.completedAt)
+            if !effect.outcome.isQueued, !hasRunOut {
                 reportViolation(
                     .requestsTakeEffectOnce, number,
                     "entry \(effect.index) executed it: \(Operation.Output.describe(effect.outcome))")
@@ -82,6 +84,12 @@ extension LogReplayChecker {
                 expected.isEmpty ? "no log entry has this result" : expected.joined(separator: "; "))
         case .done: reportViolation(property, number, "the answer does not match the request")
         }
+    }
+
+    /// Whether the expiration of a claim was committed by a time.
+    private func hasExpired(_ claim: ClaimID?, by time: UInt64) -> Bool {
+        guard let claim, case let end?? = claimEnds[claim] else { return false }
+        return end.reason == .expired && end.index <= log.committedIndex(at: time)
     }
 
     /// Whether the client core dropped a grant because the client had cancelled the acquire.
@@ -293,11 +301,6 @@ extension Outcome {
 }
 
 extension Outcome {
-    /// Whether an acquire reported that its claim had expired.
-    fileprivate var isExpiration: Bool {
-        if case .acquired(_, .ended(.expired, _)) = self { true } else { false }
-    }
-
     /// Whether an acquire only led to a place in the queue.
     fileprivate var isQueued: Bool {
         if case .acquired(_, .waiting) = self { true } else { false }

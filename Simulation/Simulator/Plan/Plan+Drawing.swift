@@ -69,6 +69,8 @@ extension Plan {
         if hasHTTP { drawHTTP() }
         drawRunners()
         declareAllNodes()
+        // Without snapshots, a small journal stays full. The automation then keeps the voters, as it should.
+        if snapshots == nil, hasChangingVoters { disk.journalBytes = DiskPlan().journalBytes }
         drawNodeCertificates()
     }
 

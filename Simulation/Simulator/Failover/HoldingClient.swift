@@ -23,7 +23,7 @@ final class HoldingClient: CoreProcess {
         let ttl = Nanoseconds.milliseconds(Int64(scene.plan.ttl))
         let stopMargin = grace.map { CommandDeadlines.stopMargin(ttl: ttl, grace: $0) } ?? .zero
         super.init(
-            label: "client \(scene.clients.count + 1)", loneEndpoint: loneEndpoint, stopMargin: stopMargin, world)
+            label: "holder \(scene.clients.count + 1)", loneEndpoint: loneEndpoint, stopMargin: stopMargin, world)
     }
 
     override var deadline: MonotonicTime { min(nextAcquireAt, core.deadline) }

@@ -107,6 +107,38 @@ final class WatchTests: XCTestCase {
         XCTAssertEqual(harness.core.confirmedAt(served), confirmedAt)
     }
 
+    func testWatchLeavesAStaleNodeBehindABalancerAlthoughTheLeaderIsUnreachable() throws {
+        var harness = ClientHarness(endpoints: ["balancer:7401"])
+        _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
+        harness.turn()
+        // The stale node gets the last lane. So the next endpoint to try is the address of the leader.
+        for _ in 0..<2 {
+            harness.core.dialFailed(harness.dials.removeLast().id, now: harness.now)
+            harness.run(.milliseconds(10))
+        }
+        let accepted = harness.accept("balancer:7401")
+        let stale = try XCTUnwrap(accepted)
+        harness.dials.removeAll()
+        harness.welcome(stale, node: 2, leader: 1)
+        var balancerDials = 0
+        for step in 1...1_000 {
+            for ping in harness.takePings() { harness.pong(ping, leader: 1) }
+            for request in harness.takeRequests() where request.operation == .watch {
+                var answer: [UInt8] = []
+                WatchStartedResponse(topic: 4, position: .end(of: LogIndex(10)))
+                    .encodeFrame(harness.makeHeader(request, .watchStarted), into: &answer)
+                harness.receive(stale, answer)
+            }
+            for dial in exchange(&harness.dials, with: []) {
+                if dial.address == "balancer:7401" { balancerDials += 1 }
+                harness.core.dialFailed(dial.id, now: harness.now)
+            }
+            if step % 100 == 0 { harness.receive(stale, mark(10, silence: .seconds(60))) }
+            harness.run(.milliseconds(10))
+        }
+        XCTAssertGreaterThan(balancerDials, 0)
+    }
+
     /// Starts three watches of one topic, in a client that serves only one of them in each turn.
     private func crowded() throws -> (ClientHarness, [WatchHandle], ConnectionID) {
         var harness = ClientHarness { $0.watchedBytesPerTurn = 1 }

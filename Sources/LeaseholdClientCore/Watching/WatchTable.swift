@@ -33,7 +33,8 @@ struct WatchTable: Sendable {
     private var nextSearchAt = MonotonicTime.zero
     /// Nodes that failed to serve the watches, in a row.
     private var failures = 0
-    /// Whether the watches have left their last server although it was connected. Only then do they dial a further lane.
+    /// Whether the watches have left a node although it was connected, and have not reached another one since. Only then do
+    /// they dial a further lane.
     private var hasLeftConnectedNode = false
 
     init(_ configuration: ClientConfiguration) { self.configuration = configuration }
@@ -111,6 +112,7 @@ struct WatchTable: Sendable {
             context.marks.hit(.dialTimedOut)
             return server.endpoint
         case .open(let lastReceivedAt):
+            hasLeftConnectedNode = false
             guard context.now < server.silenceDeadline(lastReceivedAt: lastReceivedAt), handledUntil < answerDeadline
             else {
                 context.marks.hit(.watchMovedForSilence)
@@ -191,7 +193,6 @@ struct WatchTable: Sendable {
     /// Another node continues the watches from their positions.
     private mutating func serverLost(now: MonotonicTime) {
         server = nil
-        hasLeftConnectedNode = false
         failures += 1
         nextSearchAt = now
         for slot in watches.indices {

@@ -57,6 +57,18 @@ final class PeerLinkTests: XCTestCase {
         XCTAssertEqual(link.roundTrip, .zero, "the wait behind data is no distance")
     }
 
+    func testLossyLinkWaitsForARetransmissionOnlyWhileItCarriesForwardedRequests() {
+        for (isForwarding, patience) in [(false, Nanoseconds.milliseconds(100)), (true, .milliseconds(250))] {
+            var (link, now) = (openLink(), MonotonicTime(0))
+            link.beginReplacement(now: now)
+            link.recordProbeResponse()
+            if isForwarding { link.recordForwarding(now: now) }
+            now = now + .milliseconds(10)
+            link.recordProbe(CorrelationID(1), now: now)
+            XCTAssertEqual(link.deadline, now + patience)
+        }
+    }
+
     func testSlowDialStartsAnotherDial() {
         var link = PeerLink(
             id: NodeID(2), address: "a:1", incarnation: Incarnation(3), driftPartsPerMillion: 10_000)

@@ -91,10 +91,12 @@ extension Replica {
         forwarded.handleResponse(response, on: session.connection, sessions, &admission, &output)
     }
 
-    /// Ends the forwarded requests that have lost their leader or have expired.
-    mutating func failLostForwardedRequests(now: TimeReading) {
+    /// Ends the forwarded requests that have lost their leader or have expired, and keeps the connection for the others.
+    mutating func maintainForwardedRequests(now: TimeReading) {
         guard forwarded.count > 0 else { return }
-        let lost = forwarded.maintain(route: forwardingRoute, sessions, &admission, now: now.monotonic)
+        let route = forwardingRoute
+        if let route { peers.recordForwarding(on: route.connection, now: now.monotonic) }
+        let lost = forwarded.maintain(route: route, sessions, &admission, now: now.monotonic)
         for requester in lost { interrupted.append(.forwarded, of: requester) }
     }
 

@@ -84,7 +84,8 @@ struct PeerLink: Sendable {
     private var nextProbe = MonotonicTime.zero
     /// When something other than a response to a probe arrived on the open connection.
     private var lastReceiptAt = MonotonicTime.zero
-    /// Until when the other node counts as receiving bulk data, behind which probes wait.
+    /// Until when a replacement would waste work in progress: bulk data, or forwarded requests. The link then waits for one
+    /// retransmission before it dials.
     private var busyUntil = MonotonicTime.zero
     /// Whether a probe has waited behind data for so long that another connection would only send that data again.
     private var hasBacklog = false
@@ -269,6 +270,9 @@ struct PeerLink: Sendable {
     mutating func recordReport(_ report: PeerPing.Report, now: MonotonicTime) {
         (isDiskLow, reportedLinks) = (report.isDiskLow, (report.links, now))
     }
+
+    /// Records that forwarded requests wait for responses, which would be lost with the connection.
+    mutating func recordForwarding(now: MonotonicTime) { busyUntil = now + timeouts.probeTimeout }
 
     /// Records that the other node has received data.
     mutating func recordAcknowledgement(now: MonotonicTime) {

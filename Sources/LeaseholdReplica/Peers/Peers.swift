@@ -128,6 +128,13 @@ struct Peers: Sendable {
         }
     }
 
+    /// Records that requests which were forwarded over an open link wait for their responses.
+    mutating func recordForwarding(on connection: ConnectionID, now: MonotonicTime) {
+        if let index = links.indices.first(where: { links[$0].openConnection == connection }) {
+            links[index].recordForwarding(now: now)
+        }
+    }
+
     // MARK: Which nodes have links
 
     /// Keeps links to these members and to connected unknown peers, and to no other node.

@@ -10,7 +10,7 @@ import time
 import pytest
 
 from harness.deployment import PACKAGING, succeed
-from harness.helm import NODES, TIMEOUT, Holders, LocalPod, Release, Runs, image_tag, local_cluster
+from harness.helm import TIMEOUT, Holders, LocalPod, Release, Runs, image_tag, local_cluster
 from harness.timing import say, wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.kubernetes, pytest.mark.timeout(1500)]
@@ -112,13 +112,18 @@ def levels(release):
     return wait_for(reported, TIMEOUT, "the levels of all nodes", 2)
 
 
+def delete_pods(release, numbers, flags=""):
+    """Returns when new pods have taken their names."""
+    before = uids(release)
+    # The wait of kubectl can miss a deletion, because a new pod takes the name at once.
+    release.shell(f"kubectl delete pod --wait=false {flags} " + " ".join(f"leasehold-{n}" for n in numbers))
+    wait_for(lambda: len(uids(release) - before) == len(numbers), TIMEOUT, "the end of the old pods", 2)
+
+
 def lose_volumes(release, numbers):
     """Kills these pods, and waits until they run with empty volumes."""
-    before = uids(release)
     release.shell("kubectl delete pvc --wait=false " + " ".join(f"data-leasehold-{n}" for n in numbers))
-    # The wait of kubectl can miss a deletion, because a new pod takes the name at once.
-    release.shell("kubectl delete pod --wait=false --grace-period=1 " + " ".join(f"leasehold-{n}" for n in numbers))
-    wait_for(lambda: len(uids(release) - before) == len(numbers), TIMEOUT, "the end of the old pods", 2)
+    delete_pods(release, numbers, "--grace-period=1")
     wait_for(lambda: [pod["status"]["phase"] for pod in release.pods().values()] == ["Running"] * 3, TIMEOUT, "new pods", 2)
 
 
@@ -263,7 +268,7 @@ def test_renewed_certificates_need_no_restart(release, holders):
     wait_for(lambda: all(renewed()), TIMEOUT, "the new certificate in all nodes", 5)
     assert uids(release) == before
     # The connections of a new pod use the new certificates.
-    release.shell("kubectl delete pod leasehold-1")
+    delete_pods(release, [1])
     release.wait_until_settled(3)
     holders.check()
 
@@ -271,7 +276,7 @@ def test_renewed_certificates_need_no_restart(release, holders):
 @pytest.mark.parametrize("flags", ["", "--grace-period=1"], ids=["stopped", "killed"])
 def test_cluster_returns_after_all_pods_are_deleted(release, holders, flags):
     before = release.status()
-    release.shell(f"kubectl delete pods --selector {NODES} {flags}")
+    delete_pods(release, [0, 1, 2], flags)
     after = release.wait_until_settled(3)
     assert (after["cluster"], identities(after)) == (before["cluster"], identities(before))
     assert holders.run("acquire services/after --ttl 5s --timeout 60s")[0] == 0

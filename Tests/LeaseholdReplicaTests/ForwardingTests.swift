@@ -204,6 +204,20 @@ final class ForwardingTests: XCTestCase {
         XCTAssertEqual(scene.follower.node.replica.forwardedByteCount, 0)
     }
 
+    func testForwardedRequestDelaysTheReplacementOfALossyLink() {
+        forEachCase([true, false]) { isForwarding in
+            var scene = try Scene()
+            if isForwarding { scene.ask() }
+            var link = try XCTUnwrap(scene.follower.node.replica.peers[scene.follower.leader.node])
+            let now = scene.follower.node.now.monotonic
+            // A late response makes the link lossy.
+            link.beginReplacement(now: now)
+            link.recordProbeResponse()
+            link.recordProbe(CorrelationID(1), now: now)
+            XCTAssertEqual(link.deadline > now + .milliseconds(200), isForwarding)
+        }
+    }
+
     func testLostRequestsAreAnsweredInSlices() throws {
         var scene = try Scene()
         for number: UInt64 in 1...150 { scene.ask(.command, correlation: number) }

@@ -57,15 +57,17 @@ final class PeerLinkTests: XCTestCase {
         XCTAssertEqual(link.roundTrip, .zero, "the wait behind data is no distance")
     }
 
-    func testLossyLinkWaitsForARetransmissionOnlyWhileItCarriesForwardedRequests() {
-        for (isForwarding, patience) in [(false, Nanoseconds.milliseconds(100)), (true, .milliseconds(250))] {
+    func testBusyLinkWaitsForOneRetransmission() {
+        for roundTrip in [Nanoseconds.milliseconds(1), .milliseconds(100), .milliseconds(400)] {
             var (link, now) = (openLink(), MonotonicTime(0))
-            link.beginReplacement(now: now)
-            link.recordProbeResponse()
-            if isForwarding { link.recordForwarding(now: now) }
-            now = now + .milliseconds(10)
+            link.recordRoundTrip(roundTrip, now: now)
+            link.recordForwarding(now: now)
             link.recordProbe(CorrelationID(1), now: now)
-            XCTAssertEqual(link.deadline, now + patience)
+            XCTAssertGreaterThan(link.deadline, now + .milliseconds(200) + roundTrip * 2)
+
+            now = now + .seconds(2)
+            link.recordProbe(CorrelationID(2), now: now)
+            XCTAssertEqual(link.deadline, now + max(.milliseconds(250), roundTrip * 2), "it is no longer busy")
         }
     }
 

@@ -84,8 +84,7 @@ struct PeerLink: Sendable {
     private var nextProbe = MonotonicTime.zero
     /// When something other than a response to a probe arrived on the open connection.
     private var lastReceiptAt = MonotonicTime.zero
-    /// Until when a replacement would waste work in progress: bulk data, or forwarded requests. The link then waits for one
-    /// retransmission before it dials.
+    /// Until when a replacement would waste work in progress: bulk data, or forwarded requests.
     private var busyUntil = MonotonicTime.zero
     /// Whether a probe has waited behind data for so long that another connection would only send that data again.
     private var hasBacklog = false
@@ -330,8 +329,9 @@ struct PeerLink: Sendable {
     /// After how much silence another connection is dialed, for a probe that was sent at a time. A link that is full loses
     /// packets, and then pauses.
     private func redialTimeout(at time: MonotonicTime) -> Nanoseconds {
-        hasBacklog
-            ? probeTimeout / 2 : max(responseTimeout(at: time), time < busyUntil ? timeouts.redialTimeout : .zero)
+        if hasBacklog { return probeTimeout / 2 }
+        // A busy link waits for one retransmission. It delays the response by about 200 ms and a further round trip.
+        return time < busyUntil ? timeouts.redialTimeout + roundTrip * 2 : responseTimeout(at: time)
     }
 
     private func probeInterval(now: MonotonicTime) -> Nanoseconds {

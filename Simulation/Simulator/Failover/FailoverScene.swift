@@ -58,7 +58,7 @@ final class FailoverScene {
 
     /// Adds a client, and schedules the next. All share one machine, because each pair of machines has a path.
     func addClient(to world: World) {
-        let client = HoldingClient(in: self, world)
+        let client = HoldingClient(clients.count, in: self, world)
         world.addAndStart(client, beside: clients.first)
         clients.append(client)
         guard clients.count < plan.clients else { return }

@@ -15,15 +15,20 @@ final class HoldingClient: CoreProcess {
     /// Dials since the scene has last reset this.
     var dialCount = 0
 
-    /// - Parameter grace: Makes the client stop its work as early as `leasehold run` does with this grace.
-    init(in scene: FailoverScene, loneEndpoint: LoneEndpoint? = nil, grace: Nanoseconds? = nil, _ world: World) {
+    /// - Parameters:
+    ///   - index: The number of holders that were added before.
+    ///   - grace: Makes the client stop its work as early as `leasehold run` does with this grace.
+    init(
+        _ index: Int, in scene: FailoverScene, loneEndpoint: LoneEndpoint? = nil, grace: Nanoseconds? = nil,
+        _ world: World
+    ) {
         self.scene = scene
-        pacer = RetryPacer(seed: world.plan.seed &+ UInt64(scene.clients.count))
-        raisesStateLimit = scene.clients.isEmpty && scene.plan.clients > 50_000
+        pacer = RetryPacer(seed: world.plan.seed &+ UInt64(index))
+        raisesStateLimit = index == 0 && scene.plan.clients > 50_000
         let ttl = Nanoseconds.milliseconds(Int64(scene.plan.ttl))
         let stopMargin = grace.map { CommandDeadlines.stopMargin(ttl: ttl, grace: $0) } ?? .zero
         super.init(
-            label: "holder \(scene.clients.count + 1)", loneEndpoint: loneEndpoint, stopMargin: stopMargin, world)
+            label: "holder \(index + 1)", loneEndpoint: loneEndpoint, stopMargin: stopMargin, world)
     }
 
     override var deadline: MonotonicTime { min(nextAcquireAt, core.deadline) }

@@ -89,7 +89,7 @@ final class LastingScene {
     /// Starts one holder of each kind.
     private func addHolders(_ plan: LastingPlan) {
         func add(_ loneEndpoint: LoneEndpoint?, grace: Nanoseconds? = nil) {
-            world.addAndStart(HoldingClient(in: holders, loneEndpoint: loneEndpoint, grace: grace, world))
+            world.addAndStart(HoldingClient(holderCount, in: holders, loneEndpoint: loneEndpoint, grace: grace, world))
             holderCount += 1
         }
         add(nil)

@@ -69,7 +69,7 @@ extension Plan {
         if hasHTTP { drawHTTP() }
         drawRunners()
         declareAllNodes()
-        // Without snapshots, a small journal stays full. The automation then keeps the voters, as it should.
+        // By default, a snapshot needs 1 MiB of log. A smaller journal stays full, and the automation rightly waits.
         if snapshots == nil, hasChangingVoters { disk.journalBytes = DiskPlan().journalBytes }
         drawNodeCertificates()
     }

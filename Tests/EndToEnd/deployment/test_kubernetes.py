@@ -113,7 +113,7 @@ def levels(release):
 
 
 def delete_pods(release, numbers, flags=""):
-    """Returns when new pods have taken their names."""
+    """Deletes these pods, and waits until new pods have the same names."""
     before = uids(release)
     # The wait of kubectl can miss a deletion, because a new pod takes the name at once.
     release.shell(f"kubectl delete pod --wait=false {flags} " + " ".join(f"leasehold-{n}" for n in numbers))

@@ -341,18 +341,19 @@ final class LogReplayTests: XCTestCase {
     }
 
     func testManagedAcquireIsWithoutEffectOnlyOnceItsClaimHasExpired() {
-        forEachCase([true, false]) { hasExpired in
+        forEachCase([nil, EndReason.expired, .released]) { end in
             var fixture = held()
             let (header, acquire) = (fixture.makeHeader(2), Acquire(name: "b", holder: "c2", ttl: .seconds(1)))
             let number = fixture.begin(2, .acquire(acquire, isManaged: true), header.request)
             fixture.commit(Command(header, .acquire(acquire)))
-            fixture.wait(hasExpired ? 2_000 : 500)
+            if end == .released { fixture.release(2, ClaimID(fixture.log.lastIndex.rawValue), "b") }
+            fixture.wait(end == .expired ? 2_000 : 500)
             fixture.pulse()
             fixture.wait(1)
             fixture.history.recordCompletion(of: number, .notDone, at: fixture.now)
             fixture.wait(2_000)
             fixture.pulse()
-            XCTAssertEqual(violated(fixture.history, fixture), (hasExpired ? [] : [.requestsTakeEffectOnce]))
+            XCTAssertEqual(violated(fixture.history, fixture), (end == .expired ? [] : [.requestsTakeEffectOnce]))
         }
     }
 

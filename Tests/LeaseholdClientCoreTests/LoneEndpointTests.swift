@@ -208,6 +208,34 @@ final class LoneEndpointTests: XCTestCase {
         XCTAssertEqual(scene.harness.closed, [])
     }
 
+    func testAddressOfAFormerLeaderDoesNotTakeTheTurnsOfTheLanes() throws {
+        var harness = ClientHarness(endpoints: ["lone:7401"]) { $0.prefersLeader = false }
+        func connect(_ address: String, node: UInt64, leader: UInt64?) throws -> ConnectionID {
+            let accepted = harness.accept(address)
+            let connection = try XCTUnwrap(accepted)
+            harness.dials.removeAll()
+            harness.welcome(connection, node: node, leader: leader)
+            return connection
+        }
+        _ = try harness.acquire()
+        harness.core.closed(try connect("lone:7401", node: 2, leader: 1), now: harness.now)
+        harness.run(.milliseconds(500))
+        _ = try connect("lone:7401", node: 1, leader: nil)
+
+        var dialsOfFormerLeader = 0
+        for _ in 0..<800 where !harness.dials.contains(where: { $0.address == "lone:7401" }) {
+            if !harness.dials.isEmpty {
+                dialsOfFormerLeader += 1
+                _ = try connect("n1:7401", node: 1, leader: nil)
+            }
+            for ping in harness.takePings() { harness.pong(ping, leader: nil) }
+            for request in harness.takeRequests() { harness.notLeader(request, nil) }
+            harness.run(.milliseconds(10))
+        }
+        XCTAssertEqual(dialsOfFormerLeader, 1)
+        XCTAssertEqual(harness.dials.map(\.address), ["lone:7401"])
+    }
+
     func testClientMovesOnlyIfMostNodesOfItsNameBelongToTheOtherCluster() {
         forEachCase([(strangers: [3], moves: false), (strangers: [2, 3], moves: true)]) { strangers, moves in
             for production in [Scene.Behavior.knowsNoLeader, .isSilent] {

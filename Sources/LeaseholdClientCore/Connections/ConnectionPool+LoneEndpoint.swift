@@ -81,6 +81,8 @@ extension ConnectionPool {
         close(index, &context)
         let node = endpoints[original].node
         endpoints[index].endAsDuplicate(of: node)
+        // The ping below shows whether the node leads. More dials of a former leader would take the turns of the lanes.
+        leadership.stopFollowing(index)
         let timeUntilDead = timeUntilDead(original, now: context.now)
         // The client has dialed because of a failure, which may lie in the original connection.
         ping(original, shortestTTL: shortestTTL, &context)

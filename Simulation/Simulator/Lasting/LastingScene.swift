@@ -12,6 +12,7 @@ internal import Raft
 /// - A new lease is granted within 10 s of the last fault, and of the lease before it.
 /// - Holders with the default TTL keep their leases.
 /// - Both also hold with a lone endpoint: a name for all nodes, or a balancer that drops failed nodes after 2 s.
+///   The manual promises this for one failure, so those 2 s count from the first fault.
 /// - If only one node fails, runners keep their commands, with the default grace and with a long one.
 /// - After those 10 s, no leader is elected, and `status` neither overstates what is tolerated nor passes its check.
 /// - An operator's command is refused, or leaves all that true. A backup succeeds, and without faults any command does.
@@ -55,8 +56,9 @@ final class LastingScene {
         // A plan that was written by hand may leave no majority, or have faults that end.
         guard damage.leavesMajority(of: founders), world.plan.faults.allSatisfy({ $0.lasts >= 120_000 }) else { return }
         lastEventAt = lastFault
+        let firstFault = world.plan.faults.map { UInt64($0.at) * 1_000_000 }.min() ?? lastFault
         world.balancer = SimulatedBalancer(
-            failedNodes: damage.failedNodes(of: founders), dropsAt: lastFault + Self.balancerDelay)
+            failedNodes: damage.failedNodes(of: founders), dropsAt: firstFault + Self.balancerDelay)
         if let command = plan.command { perform(command, lastFault: lastFault) }
         watch(until: lastEventAt + Self.bound, lastFault: lastFault)
         let (elections, grants) = (world.checks.electionCount, newcomers.map(\.grantCount))

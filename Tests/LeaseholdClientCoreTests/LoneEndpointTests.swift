@@ -208,7 +208,7 @@ final class LoneEndpointTests: XCTestCase {
         XCTAssertEqual(scene.harness.closed, [])
     }
 
-    func testAddressOfAFormerLeaderDoesNotTakeTheTurnsOfTheLanes() throws {
+    func testAddressOfAFormerLeaderDoesNotKeepTheLanesFromBeingDialed() throws {
         var harness = ClientHarness(endpoints: ["lone:7401"]) { $0.prefersLeader = false }
         func connect(_ address: String, node: UInt64, leader: UInt64?) throws -> ConnectionID {
             let accepted = harness.accept(address)
@@ -222,18 +222,20 @@ final class LoneEndpointTests: XCTestCase {
         harness.run(.milliseconds(500))
         _ = try connect("lone:7401", node: 1, leader: nil)
 
-        var dialsOfFormerLeader = 0
-        for _ in 0..<800 where !harness.dials.contains(where: { $0.address == "lone:7401" }) {
-            if !harness.dials.isEmpty {
-                dialsOfFormerLeader += 1
+        // The lanes fail, so the address of the former leader has the best record.
+        var dialsOfLanes = 0
+        for _ in 0..<500 {
+            if let lane = harness.dials.firstIndex(where: { $0.address == "lone:7401" }) {
+                dialsOfLanes += 1
+                harness.core.dialFailed(harness.dials.remove(at: lane).id, now: harness.now)
+            } else if !harness.dials.isEmpty {
                 _ = try connect("n1:7401", node: 1, leader: nil)
             }
             for ping in harness.takePings() { harness.pong(ping, leader: nil) }
             for request in harness.takeRequests() { harness.notLeader(request, nil) }
             harness.run(.milliseconds(10))
         }
-        XCTAssertEqual(dialsOfFormerLeader, 1)
-        XCTAssertEqual(harness.dials.map(\.address), ["lone:7401"])
+        XCTAssertGreaterThanOrEqual(dialsOfLanes, 10)
     }
 
     func testClientMovesOnlyIfMostNodesOfItsNameBelongToTheOtherCluster() {

@@ -81,8 +81,6 @@ extension ConnectionPool {
         close(index, &context)
         let node = endpoints[original].node
         endpoints[index].endAsDuplicate(of: node)
-        // The ping below shows whether the node leads. More dials of a former leader would take the turns of the lanes.
-        leadership.stopFollowing(index)
         let timeUntilDead = timeUntilDead(original, now: context.now)
         // The client has dialed because of a failure, which may lie in the original connection.
         ping(original, shortestTTL: shortestTTL, &context)
@@ -90,7 +88,8 @@ extension ConnectionPool {
         let address = endpoints[index].reachedAddress
         if endpoints[original].addAlias(address) { return }
         let pause = Swift.min(reconnectDelay(index, shortestTTL: shortestTTL, &context.random), timeUntilDead)
-        for other in indices where other == index || isFurtherLane(other) {
+        // A duplicate at a discovered address says nothing about the lanes, which may be the only way to a healthy node.
+        for other in indices where other == index || (isLane(index) && isFurtherLane(other)) {
             endpoints[other].pauseDials(until: context.now + pause)
             endpoints[other].reconnection.countAttempt()
         }

@@ -140,7 +140,10 @@ package struct Shrinker {
         while position < smallest.members?.count ?? 0 {
             if !step("fewer membership changes", { $0.members?.remove(at: position) }) { position += 1 }
         }
-        step("default snapshots") { ($0.snapshots, $0.disk.journalBytes) = (nil, quiet.disk.journalBytes) }
+        step("default snapshots") { plan in
+            plan.snapshots = nil
+            plan.disk.journalBytes = quiet.disk.journalBytes
+        }
         step("a fast network") { $0.network = quiet.network }
         step("fast disks") { $0.disk = quiet.disk }
         step("accurate clocks") { $0.clocks = quiet.clocks }

@@ -12,7 +12,8 @@ internal import Raft
 /// - A new lease is granted within 10 s of the last fault, and of the lease before it.
 /// - Holders with the default TTL keep their leases.
 /// - Both also hold with a lone endpoint: a name for all nodes, or a balancer that drops failed nodes after 2 s.
-///   The manual promises this for one failure, so those 2 s count from the first fault.
+///   The manual promises this for one failure. If faults begin at different times, the balancer offers all nodes until the last
+///   one. It then offers only failed nodes until 2 s after the first fault, if that time has not passed yet.
 /// - If only one node fails, runners keep their commands, with the default grace and with a long one.
 /// - After those 10 s, no leader is elected, and `status` neither overstates what is tolerated nor passes its check.
 /// - An operator's command is refused, or leaves all that true. A backup succeeds, and without faults any command does.

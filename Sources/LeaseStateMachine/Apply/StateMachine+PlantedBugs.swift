@@ -8,7 +8,7 @@ package struct PlantedBugState: Sendable {
     /// The clock of this node, if an entry is applied while the node is running.
     package var steady: MonotonicTime?
     var wall = WallTime.zero
-    var term = Term.zero
+    package var term = Term.zero
     var grants: UInt64 = 0
     var claimLimit: UInt64 = .max
     private var firstReading: (localTime: UInt64, logTime: LogTime)?

@@ -77,6 +77,8 @@ extension Replica {
         into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) {
         #if PLANTED_BUGS
+        // A snapshot lacks this term. Without it, the next entry would look like the first one of a new leader.
+        machine.plantedBugState.term = log.term(at: header.index.previous) ?? .zero
         machine.recordTerm(header.term, logTime: stamp.logTime)
         #endif
         switch header.kind {

@@ -204,10 +204,14 @@ def test_run_keeps_its_command_when_the_leader_is_silent_and_when_all_pods_move(
 
 def test_drain_of_each_machine(release, holders):
     before, members = uids(release), identities(release.status())
+    began = time.monotonic()
     for pod in sorted(members):
         # The next drain begins at once. Only the disruption budget makes it wait.
         with release.drained(release.machine_of(pod)):
             pass
+    seconds = time.monotonic() - began
+    say(f"the drains took {seconds:.0f} s")
+    assert seconds > DNS_CACHE_SECONDS, "a DNS cache could have only addresses that are gone"
     assert identities(release.wait_until_settled(3)) == members
     assert not uids(release) & before
     holders.check()

@@ -1,4 +1,5 @@
 {{- $backups := .Values.backups -}}
+{{- $pauseSeconds := 15 -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "leasehold.metadata" (list . "") | nindent 2 }}
@@ -7,9 +8,6 @@ spec:
   replicas: {{ .Values.replicas }}
   # No node is ready before a majority runs, and a new cluster needs all. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  # An update gives every pod a new address, and DNS caches keep the old ones for 30 s. With this pause after each pod,
-  # clients learn a new address before the last old one is gone.
-  minReadySeconds: 15
   selector:
     matchLabels: {{- include "leasehold.nodeLabels" . | nindent 6 }}
   template:
@@ -24,7 +22,7 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . | quote }}
       {{- end }}
-      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 30 }}
+      terminationGracePeriodSeconds: {{ add $pauseSeconds .Values.stopWaitSeconds 30 }}
       topologySpreadConstraints:
         {{- range $key, $rule := dict "kubernetes.io/hostname" .Values.spread.machines "topology.kubernetes.io/zone" .Values.spread.zones }}
         - topologyKey: {{ $key }}
@@ -59,6 +57,11 @@ spec:
             - {name: client, containerPort: 7401}
             - {name: peer, containerPort: 7501}
             - {name: https, containerPort: 7601}
+          # An upgrade, or a drain of each machine, gives every pod a new address. DNS caches keep the old ones for 30 s.
+          # With this pause, clients learn a new address before the last old one is gone. Drains ignore minReadySeconds.
+          lifecycle:
+            preStop:
+              sleep: {seconds: {{ $pauseSeconds }}}
           # The port opens when the certificate is valid and the settings are read. A restart would not shorten that wait.
           startupProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}

@@ -62,7 +62,7 @@ struct ClockTests {
     @Test(arguments: [2000, 2032]) func dateDecidesTheOccurrenceAndExpiresNoLease(year: Int) async throws {
         let client = cluster.client()
         func expectRun(on day: String) async throws {
-            let result = try await client.runJob("report", oncePer: .day) { _ in true }
+            let result = try await client.runJob("report", oncePer: .day, at: "00:00", zone: "UTC") { _ in true }
             #expect(result == .ran(true, occurrence: day))
         }
         let lease = try await client.acquire("a", ttl: .seconds(15))

@@ -21,6 +21,21 @@ struct OccurrenceTests {
         }
     }
 
+    @Test(
+        arguments: [
+            (CalendarPeriod.month, nil, nil, "--at '28 22:00' --zone Europe/Berlin"),
+            (.week, nil, "UTC", "as in --at 'Sun 22:00'"), (.day, "03:00", nil, "--zone UTC"),
+            (.minutes(72), nil, nil, "--at '00:05'"), (.day, "03:00", "EST", "America/New_York"),
+            (.minutes(60), nil, "MST", "America/Denver"),
+        ] as [(CalendarPeriod, String?, String?, String)])
+    func scheduleThatCouldSkipARunIsRefused(period: CalendarPeriod, at: String?, zone: String?, advice: String) {
+        let error = #expect(throws: LeaseholdError.self) {
+            try JobSchedule.calendar(period, at: at, zone: zone)
+                .request(at: time(0), maxAttempts: nil, isForced: false, spelling: .flags)
+        }
+        #expect(error?.description.contains(advice) == true)
+    }
+
     @Test(arguments: ["UTC", "Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "Asia/Kathmandu"])
     func retryNeverTakesTheOccurrenceOfTheNextFiring(zone: String) throws {
         var calendar = Calendar(identifier: .gregorian)

@@ -8,27 +8,53 @@ package enum JobSchedule {
     case calendar(CalendarPeriod, at: String?, zone: String?)
     case named(String)
 
+    /// How an error spells the options that the caller should add.
+    package enum Spelling {
+        case parameters
+        case flags
+
+        fileprivate func options(at firing: String?, zone: String?) -> String {
+            switch self {
+            case .parameters:
+                [firing.map { "at: \"\($0)\"" }, zone.map { "zone: \"\($0)\"" }].compactMap { $0 }
+                    .joined(separator: ", ")
+            case .flags:
+                [firing.map { "--at '\($0)'" }, zone.map { "--zone \($0)" }].compactMap { $0 }.joined(separator: " ")
+            }
+        }
+    }
+
     /// With one period, at most two runs of a job pile up on a machine.
     package var defaultWait: Nanoseconds {
         if case .calendar(let period, _, _) = self { period.length } else { .seconds(86_400) }
     }
 
     /// The request of a run that starts at a time. All its acquires must use it, however long they wait.
-    package func request(at time: WallTime, maxAttempts: Int?, isForced: Bool) throws(LeaseholdError) -> JobRequest {
+    package func request(
+        at time: WallTime, maxAttempts: Int?, isForced: Bool, spelling: Spelling = .parameters
+    ) throws(LeaseholdError) -> JobRequest {
         guard maxAttempts != 0, let limit = UInt16(exactly: maxAttempts ?? 0) else {
             throw .refused(.argumentInvalid("the maximum of attempts must be from 1 to \(UInt16.max)"))
         }
         switch self {
         case .calendar(let period, let firing, let zone):
+            if firing == nil, period.needsFiringTime {
+                let missing = spelling.options(at: period.exampleFiringTime, zone: zone == nil ? "Europe/Berlin" : nil)
+                throw .refused(
+                    .argumentInvalid(
+                        "a period above an hour needs the time and the zone in which your scheduler fires, or runs "
+                            + "could be skipped: add yours, as in \(missing)"))
+            }
             // Schedulers fire in local time. In another zone, a retry could take the place of the next run.
             guard firing == nil || zone != nil else {
                 throw .refused(
                     .argumentInvalid(
-                        "a firing time needs a zone: name the time zone of your scheduler, such as UTC or Europe/Berlin"
-                    ))
+                        "a firing time needs a zone: add the time zone of your scheduler, as in "
+                            + "\(spelling.options(at: nil, zone: "UTC")) or "
+                            + spelling.options(at: nil, zone: "Europe/Berlin")))
             }
             let rules = try Self.rules(ofZone: zone ?? "UTC")
-            var occurrence = period.occurrence(at: time, in: rules)
+            var occurrence = period.occurrence(ofRunAt: time, in: rules)
             if let firing { occurrence = try Self.parse(firing, in: period).occurrence(at: time, in: rules) }
             return JobRequest(occurrence, period: period.length, maxAttempts: limit, isForced: isForced)
         case .named(let occurrence):
@@ -42,7 +68,7 @@ package enum JobSchedule {
 
     private static func parse(_ text: String, in period: CalendarPeriod) throws(LeaseholdError) -> FiringTime {
         if let firing = FiringTime(text, in: period) { return firing }
-        let example = period == .week ? "Sun 22:00" : period == .month ? "28 22:00" : period == .day ? "22:00" : "00:05"
+        let example = period.exampleFiringTime
         throw .refused(
             .argumentInvalid(
                 "the firing time must be one at which this schedule fires, as in '\(example)', not '\(printable(text))'"
@@ -52,6 +78,15 @@ package enum JobSchedule {
     /// Reads the database each time, so that a program sees its updates.
     private static func rules(ofZone name: String) throws(LeaseholdError) -> ZoneRules {
         if name == "UTC" { return .utc }
+        // The database has these two names, but as fixed offsets. A scheduler in their regions fires an hour earlier in
+        // summer, which could fall into the previous occurrence.
+        if name == "EST" || name == "MST" {
+            let region = name == "EST" ? "America/New_York" : "America/Denver or America/Phoenix"
+            throw .refused(
+                .argumentInvalid(
+                    "the time zone '\(name)' has no daylight saving time: use the region of your scheduler, such as "
+                        + region))
+        }
         let folder = CurrentProcess.environment("TZDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
         // Without dots, a name cannot leave the folder.
         if name.isAlphanumeric(or: "/_+-"), let file = try? FileSystem.readAll("\(folder)/\(name)"),
@@ -63,5 +98,16 @@ package enum JobSchedule {
             .argumentInvalid(
                 "the time zone '\(printable(name))' cannot be read from \(folder): use a name such as UTC or "
                     + "Europe/Berlin, with its capitals; if the folder is missing, install tzdata"))
+    }
+}
+
+extension CalendarPeriod {
+    fileprivate var exampleFiringTime: String {
+        switch self {
+        case .minutes: "00:05"
+        case .day: "22:00"
+        case .week: "Sun 22:00"
+        case .month: "28 22:00"
+        }
     }
 }

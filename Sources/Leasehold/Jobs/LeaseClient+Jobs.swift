@@ -25,7 +25,7 @@ extension LeaseClient {
     ///   - name: 1 to 255 bytes of UTF-8 without control characters.
     ///   - period: All clients of a job must use the same period, firing time and zone.
     ///   - firingTime: When the scheduler starts the job: `22:00`, for a week `Sun 22:00`, and for a month `28 22:00`.
-    ///     An occurrence lasts until the next firing. Without it, a retry after midnight makes the next run skip.
+    ///     An occurrence lasts until the next firing. A period above an hour needs it.
     ///   - zone: The time zone of the scheduler that starts the job, from the system's database. A firing time
     ///     needs it. Otherwise the default is UTC.
     ///   - maxAttempts: After this many failures of the occurrence on any clients, the call throws

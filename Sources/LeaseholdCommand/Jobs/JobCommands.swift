@@ -17,7 +17,7 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold run cron/report --once-per 24h -- true
+            leasehold run cron/report --once-per day --at 03:00 --zone UTC -- true
             leasehold job list cron/
             """
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -55,7 +55,7 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold run cron/retired --once-per 24h -- true
+            leasehold run cron/retired --once-per day --at 03:00 --zone UTC -- true
             leasehold job forget cron/retired
             """
     ) { (arguments) throws(CommandError) -> Int32 in

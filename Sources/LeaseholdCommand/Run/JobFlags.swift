@@ -9,7 +9,7 @@ extension Flag {
     /// The flags that make a command a scheduled job.
     static let job: [Flag] = [
         .value("once-per", "PERIOD", "run once per PERIOD of the calendar, such as 15m, 1h, day, week or month"),
-        .value("at", "TIME", "when the schedule of --once-per fires, such as 22:00, 'Sun 22:00' or '28 22:00'"),
+        .value("at", "TIME", "when the scheduler fires, such as 22:00, 'Sun 22:00' or '28 22:00'; needed above 1h"),
         .value("zone", "NAME", "the scheduler's time zone, such as UTC or Europe/Berlin; --at needs it"),
         .value("once-for", "TEXT", "run once for the occurrence with this name, such as 2026-Q4"),
         .value("max-attempts", "COUNT", "give up an occurrence after COUNT failures (default no limit)"),
@@ -29,7 +29,8 @@ extension Arguments {
             throw CommandError(.usage, "a job needs an exclusive lease; leave out --capacity and --shared")
         }
         do throws(LeaseholdError) {
-            let request = try schedule.request(at: SystemClocks.wall, maxAttempts: maxAttempts, isForced: has("force"))
+            let request = try schedule.request(
+                at: SystemClocks.wall, maxAttempts: maxAttempts, isForced: has("force"), spelling: .flags)
             return (request, .upTo(schedule.defaultWait))
         } catch { throw CommandError(.usage, error.reason) }
     }

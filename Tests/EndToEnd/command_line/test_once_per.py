@@ -1,13 +1,11 @@
 """`leasehold run --once-per` and `--once-for`: several machines start the same job, and it succeeds once."""
 
-import datetime
 import json
 import os
 import pathlib
 import signal
 import subprocess
 import sys
-import zoneinfo
 
 import pytest
 
@@ -73,15 +71,6 @@ def test_skip_names_the_run_of_its_own_occurrence(line):
         0,
         [True, "monday", "first"],
     )
-
-
-@pytest.mark.parametrize("period, form", [("day", "%F"), ("week", "%G-W%V"), ("month", "%Y-%m")])
-def test_occurrence_comes_from_the_calendar_of_the_zone(line, period, form):
-    # These zones never have the same date.
-    for zone in ("Pacific/Kiritimati", "Pacific/Pago_Pago"):
-        before = datetime.datetime.now(zoneinfo.ZoneInfo(zone))
-        _, output, error = line.run("run", zone, "--once-per", period, "--zone", zone, "--", "printenv", "LEASE_OCCURRENCE")
-        assert output.strip() in (before.strftime(form), datetime.datetime.now(before.tzinfo).strftime(form)), error
 
 
 def test_waiting_and_later_machines_give_up_after_the_last_attempt(line, runs):
@@ -209,7 +198,11 @@ def test_invalid_flags_are_explained(line):
         ("--max-attempts 2", "add --once-per"),
         ("--once-per 31d", "week, month"),
         ("--once-per 1d --once-for a", "not both"),
-        ("--once-per 1d --zone Mars/Olympus", "time zone"),
+        ("--once-per 1d --at 03:00 --zone Mars/Olympus", "time zone"),
+        ("--once-per month", "--at '28 22:00' --zone Europe/Berlin"),
+        ("--once-per 2h --zone UTC", "--at"),
+        ("--once-per day --at 03:00", "--zone UTC"),
+        ("--once-per day --at 03:00 --zone EST", "America/New_York"),
         ("--once-for a --zone UTC", "needs --once-per"),
         ("--once-for " + "a" * 65, "64 bytes"),
     ):

@@ -71,7 +71,9 @@ def test_requests_of_the_manual_record_a_success_and_skip_the_second_run(address
 
 def test_python_job_runs_after_a_failure_and_then_only_by_force(address, caller):
     avoid_midnight()
-    example = 'result = client.run_job("reports/weekly", lambda lease: make_report(lease.token), once_per="week")\n'
+    # With the tolerance for an early scheduler, these occurrences begin at midnight.
+    schedule = 'once_per="week", at="Mon 00:01", zone="UTC"'
+    example = f'result = client.run_job("reports/weekly", lambda lease: make_report(lease.token), {schedule})\n'
     code = f"""
 make_report = lambda token: 1 / 0
 try:
@@ -80,7 +82,7 @@ except ZeroDivisionError:
     make_report = lambda token: "made"
 {example}print(result.value)
 {example}print(result.value)
-print(client.run_job("reports/weekly", lambda lease: "by hand", once_per="week", force=True).value)
+print(client.run_job("reports/weekly", lambda lease: "by hand", {schedule}, force=True).value)
 """
     command, variables = python(address, code)
     assert processes.run(command, 60, env=variables) == (0, "made\nNone\nby hand\n", "")

@@ -35,6 +35,20 @@ package enum CalendarPeriod: Hashable, Sendable {
         }
     }
 
+    /// Whether a schedule with this period must state its firing time and its zone.
+    ///
+    /// Daylight saving moves a longer period against UTC, and its retries often come in the next period. Either would
+    /// give two runs the same occurrence, so that the second is skipped.
+    package var needsFiringTime: Bool { length > .seconds(3_600) }
+
+    /// How long before its time a firing already counts, because this machine's clock may be behind the scheduler's.
+    var earlyTolerance: Nanoseconds { min(length / 10, .seconds(60)) }
+
+    /// Returns the name of the occurrence of a run that starts at a time, for a schedule without a firing time.
+    package func occurrence(ofRunAt time: WallTime, in zone: ZoneRules) -> String {
+        occurrence(at: WallTime(time.rawValue + UInt64(earlyTolerance.rawValue)), in: zone)
+    }
+
     /// Returns the name of the occurrence that contains a time.
     ///
     /// The time is converted to local time, but never back. So local times that daylight saving skips or repeats need

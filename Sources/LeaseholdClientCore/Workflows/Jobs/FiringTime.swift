@@ -50,7 +50,7 @@ package struct FiringTime: Hashable, Sendable {
     /// of a repeated hour. If its time is skipped, it fires when the skipped hour ends.
     package func occurrence(at time: WallTime, in zone: ZoneRules) -> String {
         func offset(at second: Int) -> Int { zone.offset(at: WallTime(UInt64(max(0, second)) * 1_000_000_000)) }
-        let now = time.unixSeconds + min(length / 10, 60)
+        let now = time.unixSeconds + Int(period.earlyTolerance.rawValue / 1_000_000_000)
         var (before, change) = (now - 3 * 3_600, now)
         let (oldOffset, newOffset) = (offset(at: before), offset(at: now))
         let firing = latestFiring(atLocal: now + newOffset)

@@ -107,24 +107,56 @@ final class TenureRegistryTests: XCTestCase {
     }
 
     /// Returns the overruns of work that ignores a stop, in each second after that stop.
-    private func overruns(grace: Nanoseconds, finishesInGrace: Bool, ttl: Nanoseconds = .seconds(15)) throws
-        -> [TenureValidity.Overrun?]
-    {
+    private func overruns(
+        grace: Nanoseconds, finishesInGrace: Bool, ttl: Nanoseconds = .seconds(15), progressTimeout: Nanoseconds? = nil,
+        seconds: Int = 4
+    ) throws -> [TenureValidity.Overrun?] {
         let client = Client()
         let tenure = try client.acquire(10, ttl: ttl, isScoped: true).tenure
-        tenure.validity.limitWork(grace: grace, progressTimeout: nil, now: tenure.now)
+        tenure.validity.limitWork(grace: grace, progressTimeout: progressTimeout, now: tenure.now)
         tenure.validity.finishesInGrace = finishesInGrace
         _ = tenure.validity.beginWork(now: tenure.now)
         _ = client.stop()
-        return (1...4).map { _ in
+        return (1...seconds).map { _ in
             tenure.now = tenure.now + .seconds(1)
             return client.tenures.takeOverruns(&client.harness.core, now: tenure.now).first?.overrun
         }
     }
 
-    func testWorkHangsASecondAfterTheInterruptionAtTheEndOfItsGrace() throws {
-        XCTAssertEqual(try overruns(grace: .seconds(2), finishesInGrace: true), [nil, .interrupted, .hung, nil])
-        XCTAssertEqual(try overruns(grace: .seconds(2), finishesInGrace: false), [nil, .hung, nil, nil])
+    func testWarningOfOverdueWorkRepeatsAtGrowingIntervals() throws {
+        let overruns = try overruns(grace: .seconds(10), finishesInGrace: false, ttl: .seconds(86_400), seconds: 13_000)
+        let seconds = overruns.indices.filter { overruns[$0] != nil }.map { $0 + 1 }
+        XCTAssertEqual(seconds, [10, 20, 40, 80, 160, 320, 640, 1_280, 2_560, 5_120, 8_720, 12_320])
+        XCTAssertFalse(overruns.contains(.hung))
+    }
+
+    func testProgressTimeoutAlsoAppliesAfterTheGrace() throws {
+        let late = try overruns(grace: .seconds(1), finishesInGrace: true, progressTimeout: .seconds(4))
+        XCTAssertEqual(late, [.interrupted, .overdue, nil, .hung])
+        let inAllowance = try overruns(grace: .seconds(1), finishesInGrace: true, progressTimeout: .milliseconds(1_500))
+        XCTAssertEqual(inAllowance, [.interrupted, .hung, nil, nil])
+    }
+
+    func testClosedClientKeepsTheLeaseOfRunningWorkUntilItsRelease() throws {
+        let client = Client()
+        let tenure = try client.acquire(10, isScoped: true).tenure
+        _ = tenure.validity.beginWork(now: tenure.now)
+        _ = client.stop()
+        XCTAssertFalse(client.isDone)
+        XCTAssertEqual(client.tenures.close(&client.harness.core, now: tenure.now).count, 1)
+        XCTAssertTrue(client.isDone)
+        XCTAssertTrue(client.tenures.hasOverdueWork)
+        XCTAssertEqual(tenure.validity.statusForWork(now: tenure.now), .ended(.shutDown))
+        XCTAssertEqual(tenure.validity.finishWork(now: tenure.now), .shutDown)
+        client.release(tenure)
+        for release in client.takeReleases() { client.answer(release) }
+        _ = client.takeTransitions()
+        XCTAssertFalse(client.tenures.hasOverdueWork)
+    }
+
+    func testWorkIsOverdueASecondAfterTheInterruptionAtTheEndOfItsGrace() throws {
+        XCTAssertEqual(try overruns(grace: .seconds(2), finishesInGrace: true), [nil, .interrupted, .overdue, nil])
+        XCTAssertEqual(try overruns(grace: .seconds(2), finishesInGrace: false), [nil, .overdue, nil, nil])
         // The end of the validity is an ordinary loss, which the core reports.
         let short = try overruns(grace: .seconds(2), finishesInGrace: true, ttl: .milliseconds(2_600))
         XCTAssertEqual(short, [nil, .interrupted, nil, nil])

@@ -48,6 +48,14 @@ final class TenureValidityTests: XCTestCase {
         XCTAssertEqual(validity.refinedReason(.restored, now: time(100)), .restored)
     }
 
+    func testCheckThatFailsIsNoProgress() {
+        var validity = TenureValidity(heldUntil: time(1_000), progressTimeout: .milliseconds(80), now: time(0))
+        _ = validity.resign(.released, now: time(1))
+        let check = validity.recordCheck(now: time(50))
+        XCTAssertEqual(check.0, .ended(.released))
+        XCTAssertEqual(validity.renewalLimit, time(90))
+    }
+
     func testReleaseAfterTheDeadlineIsALoss() {
         var (held, lost) = (
             TenureValidity(heldUntil: time(100), now: time(0)), TenureValidity(heldUntil: time(100), now: time(0))
@@ -59,7 +67,7 @@ final class TenureValidityTests: XCTestCase {
         XCTAssertFalse(late)
         XCTAssertNil(lost.endReason)
         lost.isDropped = true
-        XCTAssertEqual(lost.refinedReason(.expired, now: time(100)), .dropped)
+        XCTAssertEqual(lost.refinedReason(.shutDown, now: time(100)), .dropped)
         XCTAssertEqual(lost.refinedReason(.restored, now: time(100)), .restored)
     }
 

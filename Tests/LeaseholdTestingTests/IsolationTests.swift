@@ -110,7 +110,8 @@ struct IsolationTests {
             case .withLeases: try await client.withLeases(["a"]) { _ in await witness.look() }
             case .lead: try await client.lead("a") { _ in await witness.look() }
             case .register: try await client.register("a", value: [1]) { _ in await witness.look() }
-            case .runJobOncePer: try await client.runJob("a", oncePer: .day) { _ in await witness.look() }
+            case .runJobOncePer:
+                try await client.runJob("a", oncePer: .every(.seconds(3_600))) { _ in await witness.look() }
             case .runJobOnceFor: try await client.runJob("a", onceFor: "1") { _ in await witness.look() }
             case .runService: try await client.runService { await witness.look() }
             case .fakeLeaseRun: try await FakeLease().run { _ in await witness.look() }

@@ -39,7 +39,7 @@ struct UseTests {
         await client.close()
     }
 
-    @Test func droppedLeaseRunsToItsDeadline() async throws {
+    @Test func droppedLeaseIsRenewedUntilTheClose() async throws {
         struct Failure: Error {}
         let events = Events()
         let (client, other) = (cluster.client(eventHandlers: [events]), cluster.client())
@@ -52,12 +52,12 @@ struct UseTests {
         #expect(await events.first { $0.name == "lease_dropped" } != nil)
         // The work may still run.
         #expect(try await other.get("cases/dropped").isHeld)
-        await cluster.advance(by: .seconds(10))
+        await cluster.advance(by: .seconds(100))
         #expect(try await other.get("cases/dropped").isHeld)
-        await cluster.advance(by: .seconds(10))
+        await client.close()
+        await cluster.advance(by: .seconds(20))
         #expect(try await other.get("cases/dropped").isHeld == false)
         #expect(await events.first { $0.name == "lease_lost" }?.metadata["reason"] == "dropped")
-        await client.close()
         await other.close()
     }
 

@@ -63,24 +63,6 @@ import Testing
         await other.close()
     }
 
-    @Test func closeNeitherReleasesNorAwaitsWorkThatOutlastsItsGrace() async throws {
-        let (client, other) = (cluster.client(), cluster.client())
-        let (begun, mayReturn) = (Signal<Void>(), Signal<Void>())
-        let call = Task {
-            try await client.withLease("a", ttl: hour, grace: .seconds(1)) { _ in
-                begun.send()
-                await Task { await mayReturn.next() }.value
-            }
-        }
-        _ = await begun.next()
-        await client.close()
-        #expect(try await other.get("a").isHeld)
-        mayReturn.send()
-        let loss = await #expect(throws: LeaseLostError.self) { try await call.value }
-        #expect(loss?.reason == .hung)
-        await other.close()
-    }
-
     @Test func errorOfALeaderThatClosesItsClientIsAWarning() async throws {
         let events = Events()
         let client = cluster.client(eventHandlers: [events])

@@ -19,6 +19,7 @@ struct EventTests {
         .ending(name: "jobs/a", token: token, .revoked(by: "ann", note: "upgrade"), remaining: .seconds(9)),
         .dropped(name: "jobs/a", token: token, remaining: .seconds(9)), .lost(loss), .lost(release),
         .bodyFailed(name: "jobs/a", token: token, error: "SQLite error 5", retryAfter: .seconds(1)),
+        .bodyOverdue(name: "jobs/a", token: token, sinceStop: .seconds(10)),
         .bodyStillRunning(loss), .releaseFailed(name: "jobs/a", token: token, .unknown(.timedOut)),
         .requestCompleted(.get, .microseconds(1_250), nil), .connected(address: "n1:7401"),
         .disconnected(address: "n1:7401"), .connectFailed(address: "n1:7401"), .clusterChanged(from: "1", to: "2"),

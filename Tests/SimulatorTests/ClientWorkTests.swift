@@ -39,6 +39,18 @@ final class ClientWorkTests: XCTestCase {
         XCTAssertTrue(isReached)
     }
 
+    func testTrap60_leaseOfOverdueWorkIsRenewedAfterTheClose() throws {
+        try skipUnlessOptimized()
+        let world = world(seed: 19, stumbling: true)
+        defer { world.discardEvents() }
+        for _ in 0..<100 where !world.clients.contains(where: { $0.counters.renewedAfterClose > 0 }) {
+            world.run(for: .seconds(2))
+            for client in world.clients { if client.isUp { client.stop(world) } else { world.start(client) } }
+        }
+        XCTAssertTrue(world.clients.contains { $0.counters.renewedAfterClose > 0 })
+        assertEmpty(world.violations)
+    }
+
     func testRestartedClientMakesOtherChoices() throws {
         try skipUnlessOptimized()
         func firstQuestions(crashAt: Nanoseconds) -> [String] {

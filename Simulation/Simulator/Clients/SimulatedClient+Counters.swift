@@ -19,6 +19,8 @@ extension SimulatedClient {
         package var lostToStalledWork = 0
         /// Tenures that the cluster renewed after the work had seen them expire.
         package var renewedAfterExpiration = 0
+        /// Renewals for overdue work after the client was closed.
+        package var renewedAfterClose = 0
         /// Graceful shutdowns.
         package var stops = 0
         /// Releases that had to wait for a free request slot during a shutdown.

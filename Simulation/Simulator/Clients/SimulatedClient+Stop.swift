@@ -129,11 +129,22 @@ extension SimulatedClient {
         }
     }
 
-    /// Ends the process when all releases are done or the time is over.
+    /// Closes the client when all releases are done or the time is over. Ends the process, unless it waits for overdue
+    /// work.
     func finishStop(_ world: World) {
         guard let limit = stopDeadline, let core else { return }
         let now = steadyNow(world)
-        guard tenureManager.isDone(core) || now >= limit else { return }
+        if isClosed {
+            guard tenureManager.isDone(core), !tenureManager.hasOverdueWork else { return }
+        } else {
+            guard tenureManager.isDone(core) || now >= limit else { return }
+            for tenure in self.core?.mutate({ core in tenureManager.close(&core, now: now) }) ?? [] {
+                cancelWork(tenure, world)
+            }
+            // Some programs exit as soon as `close` has returned.
+            isClosed = tenureManager.hasOverdueWork && random.chance(3, in: 4)
+            if isClosed { return world.scheduleTurn(self) }
+        }
         self.core?.shutDown(now: now)
         processEffects(world, now)
         for tenure in tenureManager.shutDown() { endTenure(tenure, .shutDown, isRevoked: false, world) }

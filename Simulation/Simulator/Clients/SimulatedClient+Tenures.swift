@@ -21,10 +21,14 @@ extension SimulatedClient {
         var workStallsAt = MonotonicTime.never
         /// When the client has begun its orderly stop.
         var askedToStopAt = MonotonicTime.never
+        /// When the work began, or last checked its lease with success.
+        var progressedAt = MonotonicTime.zero
         /// True if the work has to succeed only once for its occurrence.
         var isJobRun = false
         /// Whether the lease has unlimited capacity. Only such a claim may be resumed after its loss.
         var isRegistration = false
+        /// Whether the work has noticed that it should stop.
+        var isCancelled = false
         var hasAttemptedTransfer = false
         /// True while a transfer is in flight. The client does not consider itself the holder then.
         var isTransferring = false
@@ -86,6 +90,7 @@ extension SimulatedClient {
             isScoped: random.chance(1, in: 2), now: now)
         let tenure = SimulatedTenure(lease, facts, holding, random) { [unowned self, unowned world] in steadyNow(world)
         }
+        tenure.progressedAt = now
         tenure.isJobRun = acquire?.job != nil
         tenure.isRegistration = acquire?.capacity == Limits.unlimited
         tenure.hasAttemptedTransfer = isOfWorker
@@ -130,6 +135,7 @@ extension SimulatedClient {
                 capacity: world.checks.claims.capacity(of: tenure.token, tenure.name), &world.findings)
             // A grace period is not a renewal.
             if case .renewed = transition { checkWorkLimit(tenure, world) }
+            if isClosed, tenure.validity.overdue != nil { counters.renewedAfterClose += 1 }
         case .expired:
             if endTenure(tenure, .expiredLocally, isRevoked: false, world) { counters.renewedAfterExpiration += 1 }
         case .lost(let reason):
@@ -144,20 +150,32 @@ extension SimulatedClient {
         for (tenure, overrun) in overruns {
             switch overrun {
             case .interrupted: cancelWork(tenure, world)
+            case .overdue: checkOverdue(tenure, world)
+            case .stillOverdue: break
             case .hung:
-                checkHang(tenure, world, now)
+                checkHang(tenure, world)
                 if endTenure(tenure, .hung, isRevoked: false, world) { counters.lostToStalledWork += 1 }
             }
         }
     }
 
-    /// Work with a grace hangs no earlier than a second after the end of that grace, unless it must report progress.
-    private func checkHang(_ tenure: SimulatedTenure, _ world: World, _ now: MonotonicTime) {
-        guard tenure.validity.finishesInGrace, tenure.validity.progressTimeout == nil else { return }
+    /// Only its progress timeout gives up on running work. Otherwise the work would run beside the next holder.
+    private func checkHang(_ tenure: SimulatedTenure, _ world: World) {
+        let now = steadyNow(world)
+        if let timeout = tenure.validity.progressTimeout, now >= tenure.progressedAt + timeout { return }
+        world.violate(
+            .mutualExclusion, by: label, "has given up \(tenure.name) as hung at \(seconds(now)) of its clock",
+            "its work still runs, and has missed no progress timeout since \(seconds(tenure.progressedAt))")
+    }
+
+    /// Work with a grace is overdue no earlier than a second after the end of that grace.
+    private func checkOverdue(_ tenure: SimulatedTenure, _ world: World) {
+        let now = steadyNow(world)
+        guard tenure.validity.finishesInGrace else { return }
         guard now < tenure.askedToStopAt + Self.workGrace + .seconds(1) else { return }
         world.violate(
             .abandonedLeasesBecomeFree, by: label,
-            "has given up \(tenure.name) as hung at \(seconds(now)) of its clock",
+            "counts the work under \(tenure.name) as overdue at \(seconds(now)) of its clock",
             "its work was asked to stop at \(seconds(tenure.askedToStopAt)), with a grace of \(Self.workGrace)")
     }
 
@@ -230,6 +248,7 @@ extension SimulatedClient {
         let (status, mustNotify) = tenure.validity.recordCheck(now: now)
         // The work sees that its lease has ended and stops. The core finds out by itself.
         guard case .held = status else { return }
+        tenure.progressedAt = now
         if mustNotify {
             tenuresWithProgress.append(tenure)
             world.scheduleTurn(self)
@@ -243,7 +262,14 @@ extension SimulatedClient {
     func cancelWork(_ tenure: SimulatedTenure, _ world: World) {
         let now = steadyNow(world)
         guard now < tenure.workStallsAt else { return }
-        tenure.releaseAt = min(tenure.releaseAt, now + tenure.random.duration(in: .zero...(.milliseconds(800))))
+        if tenure.isCancelled { return }
+        tenure.isCancelled = true
+        // Some work is in a long step, which outlasts its grace and often its TTL.
+        if !holdsUntilStopped, tenure.random.chance(1, in: 3) {
+            tenure.releaseAt = now + tenure.random.duration(in: .seconds(1)...(.seconds(6)))
+        } else {
+            tenure.releaseAt = min(tenure.releaseAt, now + tenure.random.duration(in: .zero...(.milliseconds(800))))
+        }
         world.scheduleTurn(self)
     }
 

@@ -152,6 +152,8 @@ package final class SimulatedClient: SimulatedProcess {
     package internal(set) var isStopping = false
     /// When the shutdown ends at the latest, on the client's clock.
     var stopDeadline: MonotonicTime?
+    /// True once `close` has returned, while the process lives on for overdue work.
+    var isClosed = false
     /// True if the client holds its leases until it is stopped.
     var holdsUntilStopped = false
     /// The snapshot download in progress.
@@ -184,7 +186,7 @@ package final class SimulatedClient: SimulatedProcess {
         if let probe, probe.isStepDue { due = min(due, probe.retryAt ?? .zero) }
         if acceptsNewWork, !isStopping { due = min(due, nextOperationAt) }
         due = min(due, tenureManager.nextWorkDeadline)
-        if let stopDeadline { due = min(due, stopDeadline) }
+        if let stopDeadline, !isClosed { due = min(due, stopDeadline) }
         if let snapshotSave { due = min(due, snapshotSave.download.deadline) }
         for tenure in heldTenures { due = min(due, tenure.releaseAt) }
         for claim in manualClaims { due = min(due, claim.validity.heldUntil) }
@@ -227,6 +229,7 @@ package final class SimulatedClient: SimulatedProcess {
         tenureManager = TenureRegistry()
         tenureOutcomes = TenureOutcomes()
         (isStopping, stopDeadline) = (false, nil)
+        isClosed = false
         heldTenures = []
         manualClaims = []
         endedClaims = []

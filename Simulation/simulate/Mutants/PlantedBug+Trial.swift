@@ -457,6 +457,9 @@ extension PlantedBug {
             Trial(
                 [.mutualExclusion, .fencingWorks], "swarm", seeds: 500,
                 "a client relies on a lease while it transfers it")
+        case .overdueWorkGivenUp:
+            Trial(
+                [.mutualExclusion], "swarm", seeds: 500, "a client stops renewing for work that is slow to stop")
         case .waitNeverCancelled:
             Trial(
                 [.livenessAfterHealing], "swarm", seeds: 50, "a client that stops waiting leaves its claim in the queue"

@@ -18,7 +18,7 @@ struct WorkOptions: Sendable {
     /// How long a body may use its lease after it was asked to stop.
     static func stopLimit(grace: Duration) -> Duration { grace > .zero ? grace : .seconds(10) }
 
-    /// How long after that request the body hangs.
+    /// How long after that request the body is overdue.
     var hangLimit: Duration {
         Self.stopLimit(grace: grace) + (grace > .zero ? Duration(TenureValidity.returnAllowance) : .zero)
     }
@@ -136,7 +136,7 @@ extension LeaseClient {
         // A hang can follow from the loss of another lease.
         guard let (tenure, reason) = lost.first(where: { $0.reason != .hung }) ?? lost.first else { return }
         // Only the client's thread knows why a lease expired.
-        end.loss = tenure.lostError(tenure.endReason ?? reason)
+        end.loss = tenure.lostError(tenure.endReasonForWork ?? reason)
     }
 
     /// Releases leases at the same time. Returns the loss of one that an administrator had already ended.
@@ -204,7 +204,7 @@ extension LeaseClient {
 }
 
 extension ClientThread {
-    /// Sets the limits after which the work under a tenure hangs.
+    /// Sets the limits after which the work under a tenure is overdue or hangs.
     /// - Parameter grace: Nil for a lease without a body.
     func limitWork(under tenure: SharedTenure, _ grace: Duration?, _ progressTimeout: Duration?) {
         let limit = grace.map { Nanoseconds(WorkOptions.stopLimit(grace: $0)) }

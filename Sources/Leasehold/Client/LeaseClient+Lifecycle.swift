@@ -51,8 +51,8 @@ extension LeaseClient {
     /// The client is drained (``drain()``), and new acquires fail from now on. All bodies are asked to stop
     /// (``Lease/isStopping``), and their leases are released when they have returned. All other leases are released at
     /// once, and calls in flight are completed. A body is cancelled at the end of its grace. If it still runs a second
-    /// later, its lease is left to expire, and so is a ``Lease`` that the program has dropped. The call does not wait for
-    /// that.
+    /// later, it is overdue: the call does not wait for it, but its lease is renewed until it returns, and then released.
+    /// A ``Lease`` that the program has dropped is left to expire.
     ///
     /// A body that calls this cannot wait for itself: the call then returns at once.
     ///
@@ -64,8 +64,9 @@ extension LeaseClient {
     ///
     /// If the calling task is cancelled, the limit becomes zero. Further calls have no effect. A closed client cannot
     /// be started again.
-    /// - Parameter limit: After this time, the remaining leases are lost with ``TenureEndReason/stopped``, and expire.
-    ///   By default, each body gets its whole grace and that second, or ten seconds without a grace.
+    /// - Parameter limit: After this time, the remaining bodies are overdue, and see a loss with
+    ///   ``TenureEndReason/stopped``. By default, each body gets its whole grace and that second, or ten seconds
+    ///   without a grace.
     public func close(within limit: Duration? = nil) async {
         thread.stop(within: limit)
         if HeldLeases.isInBody(of: thread) { return }

@@ -43,7 +43,7 @@ extension LeaseClient {
 
     /// Runs one service of ``serve(shutdownLimit:until:stop:services:)``. It is no error if ``drain()`` ends it.
     ///
-    /// A cancellation closes the client within a second. Work that ignores it then loses its lease, and its
+    /// A cancellation closes the client within a second. Work that ignores it is then overdue, and its
     /// ``LossPolicy`` applies.
     public func runService(_ service: nonisolated(nonsending) () async throws -> Void) async throws {
         do {

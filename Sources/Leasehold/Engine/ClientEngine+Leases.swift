@@ -38,7 +38,7 @@ extension ClientEngine {
     mutating func warnIfHeldByThisClient(_ acquire: Acquire) {
         let name = acquire.name
         guard let (tenure, capacity) = unscopedTenures[text: name], min(capacity, acquire.capacity) == 1,
-            tenure.withValidity({ validity, _ in validity.endReason == nil && !validity.isDropped })
+            tenure.withValidity({ validity, _ in validity.endReason == nil })
         else { return }
         unscopedTenures[text: name] = nil
         thread.callbackQueue.notify(.waitingForOwnLease(name: name, token: tenure.token))
@@ -106,8 +106,8 @@ extension ClientEngine {
         return reason
     }
 
-    /// Lets a lease expire that the program has dropped without a release. Its work may still run.
-    mutating func stopRenewing(_ tenure: SharedTenure, _ now: MonotonicTime) {
+    /// Reports a lease that the program has dropped without a release. It is still renewed, because its work may run.
+    func handleDroppedLease(_ tenure: SharedTenure) {
         let isDropped = tenure.withValidity { validity, now in
             switch validity.status(now: now) {
             case .held: validity.isDropped = true
@@ -118,7 +118,6 @@ extension ClientEngine {
             return validity.isDropped
         }
         guard isDropped else { return }
-        loop.cores[0].limitRenewal(of: tenure.lease, until: now, now: now)
         thread.callbackQueue.warn(
             .dropped(name: tenure.name, token: tenure.token, remaining: tenure.remaining))
     }

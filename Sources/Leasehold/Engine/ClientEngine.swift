@@ -79,6 +79,8 @@ struct ClientEngine: ~Copyable {
     private var stopLimit = MonotonicTime.never
     /// When a stopped client next checks whether it has anything to wait for; nil before it is stopped.
     var stopDeadline: MonotonicTime?
+    /// Whether `close` has returned, and the thread runs only for the leases of overdue bodies.
+    private var isClosed = false
     /// The client object no longer exists. The thread ends with its last lease.
     var isClientUnreferenced = false
 
@@ -134,7 +136,15 @@ struct ClientEngine: ~Copyable {
                 reportLongSuccessWaits()
                 notifyReleaseFailures()
                 completeDrain()
-                if isDone() { break }
+                if isClosed {
+                    if isIdle, !tenures.hasOverdueWork { break }
+                } else if isDone() {
+                    for tenure in tenures.close(&loop.cores[0], now: thread.now) {
+                        handleOverdueBody(of: tenure, thread.now)
+                    }
+                    guard tenures.hasOverdueWork else { break }
+                    closeForCallers(thread.now)
+                }
                 try runTurn()
             }
         } catch { reason = .system("\(error)") }
@@ -149,7 +159,8 @@ struct ClientEngine: ~Copyable {
 
     /// Lets the core send, waits, and handles its effects.
     private mutating func runTurn() throws(SystemError) {
-        var limit = min(stopLimit, stopDeadline ?? .never, tenures.nextWorkDeadline)
+        var limit = tenures.nextWorkDeadline
+        if !isClosed { limit = min(limit, stopLimit, stopDeadline ?? .never) }
         for body in cancelledBodies { limit = min(limit, body.deadline) }
         for wait in successWaits { limit = min(limit, wait.write.deadline) }
         for pause in pauses { limit = min(limit, pause.end) }
@@ -217,14 +228,15 @@ struct ClientEngine: ~Copyable {
         case .watch(let subscription): watch(subscription, now)
         case .renew(let tenure): loop.cores[0].renewNow(tenure.lease, now: now)
         case .unwatch(let subscription): unwatch(subscription, now)
-        case .leaseDropped(let tenure): stopRenewing(tenure, now)
+        case .leaseDropped(let tenure): handleDroppedLease(tenure)
         case .clientUnreferenced: isClientUnreferenced = true
         }
     }
 
-    /// Whether the thread can end.
+    private var isIdle: Bool { tenures.isDone(loop.cores[0]) && waitingCalls.isEmpty }
+
+    /// Whether the client has ended for its callers. Its thread may still have to serve overdue bodies.
     private mutating func isDone() -> Bool {
-        let isIdle = tenures.isDone(loop.cores[0]) && waitingCalls.isEmpty
         guard let stopDeadline else { return isClientUnreferenced && isIdle && pauses.isEmpty }
         let now = thread.now
         if isIdle || now >= stopLimit { return true }
@@ -314,6 +326,19 @@ struct ClientEngine: ~Copyable {
         loop.scheduleTurn(of: 0)
     }
 
+    /// Ends all calls except releases, and lets `close` return.
+    private mutating func closeForCallers(_ now: MonotonicTime) {
+        isClosed = true
+        for entry in waitingCalls.remove(where: { $0.call.traits.queue != .releases }) {
+            entry.continuation.resume(returning: .failure(.notDone(.stopped)))
+        }
+        for case .some(let open) in calls where open.call.traits.queue != .releases {
+            loop.cores[0].abandon(open.handle, now: now)
+        }
+        loop.scheduleTurn(of: 0)
+        thread.handleClose()
+    }
+
     /// Completes all calls, loses all leases, reports failed releases, and closes the connections.
     private mutating func end(_ reason: LeaseholdError.NotDoneReason) {
         endWatches(thread.now)
@@ -336,62 +361,5 @@ struct ClientEngine: ~Copyable {
         for tenure in tenures.shutDown() { endLostTenure(tenure, .shutDown, thread.now) }
         notifyReleaseFailures(reason)
         thread.handleThreadEnd(reason)
-    }
-
-    // MARK: Bodies that do not return
-
-    /// Begins an orderly stop. A body that has not begun will not begin.
-    mutating func stopWork(under tenure: SharedTenure, _ now: MonotonicTime) {
-        if let work = tenure.stop() { thread.callbackQueue.run(work.cancel) }
-        tenures.updateWorkDeadline(of: tenure, &loop.cores[0], now: now)
-    }
-
-    private mutating func handleOverruns() {
-        guard tenures.nextWorkDeadline != .never else { return }
-        let now = thread.now
-        for (tenure, overrun) in tenures.takeOverruns(&loop.cores[0], now: now) {
-            switch overrun {
-            case .interrupted:
-                thread.environment?.recordInterruption()
-                if let work = tenure.handleInterruption() { thread.callbackQueue.run(work.cancel) }
-            case .hung:
-                endLostTenure(tenure, .hung, now)
-                // This may be the last body that a stopping client has waited for.
-                stopDeadline = stopDeadline.map { min($0, now) }
-            }
-        }
-    }
-
-    /// Cancels the body of a lost lease, and starts the delay of its loss policy.
-    mutating func cancelBody(
-        _ work: SharedTenure.Work, of tenure: SharedTenure, _ loss: LeaseLostError, _ now: MonotonicTime
-    ) {
-        work.onLoss.handleLoss(loss, thread.callbackQueue)
-        thread.callbackQueue.run(work.cancel)
-        let deadline = now + Nanoseconds(work.onLoss.delay)
-        cancelledBodies.append(CancelledBody(tenure: tenure, loss: loss, onLoss: work.onLoss, deadline: deadline))
-    }
-
-    /// Applies the loss policy of each body whose delay has ended.
-    private mutating func applyLossPolicies() {
-        guard !cancelledBodies.isEmpty else { return }
-        let now = thread.now
-        let callbackQueue = thread.callbackQueue
-        cancelledBodies.removeAll { body in
-            guard body.tenure.isWorking else { return true }
-            guard now >= body.deadline else { return false }
-            callbackQueue.warn(.bodyStillRunning(body.loss))
-            body.onLoss.act(on: body.loss, callbackQueue)
-            return true
-        }
-    }
-
-    /// Waits for the rest of all delays of loss policies after the client has ended.
-    private mutating func waitForCancelledBodies() {
-        while !cancelledBodies.isEmpty {
-            applyLossPolicies()
-            // The thread polls, because a body that returns does not wake it.
-            if !cancelledBodies.isEmpty { SystemClocks.sleep(.milliseconds(20)) }
-        }
     }
 }

@@ -158,7 +158,7 @@ final class ClientThread: Sendable {
     private func submit(_ command: CommandQueue.Command) -> LeaseholdError.NotDoneReason? {
         start()
             ?? commandQueue.withLock { queue -> LeaseholdError.NotDoneReason? in
-                if let reason = queue.unavailableReason { return reason }
+                if let reason = queue.unavailableReason, !queue.isLateRelease(command) { return reason }
                 if queue.commands.count >= CommandQueue.maxCommands {
                     // A release is always accepted. The acquire of its lease has made room for it.
                     guard case .submit(let call, _) = command, call.traits.continuesWhenAbandoned else {
@@ -178,7 +178,7 @@ final class ClientThread: Sendable {
     func enqueue(_ command: CommandQueue.Command) {
         commandQueue.withLock { queue in
             switch queue.phase {
-            case .running: queue.enqueue(command)
+            case .running, .closed: queue.enqueue(command)
             case .notStarted: if case .abandon = command { queue.enqueue(command) }
             case .ended: break
             }
@@ -214,6 +214,15 @@ final class ClientThread: Sendable {
         return reason
     }
 
+    /// Refuses all further calls except releases, and resumes the callers that wait for the end of the client.
+    func handleClose() {
+        let waiters = commandQueue.withLock { queue in
+            queue.phase = .closed
+            return exchange(&queue.endWaiters, with: [])
+        }
+        for waiter in waiters { waiter.resume() }
+    }
+
     /// Marks the thread as ended. It handles no further command.
     func handleThreadEnd(_ reason: LeaseholdError.NotDoneReason) {
         resume(commandQueue.withLock { queue in queue.end(reason) }, reason)
@@ -234,15 +243,18 @@ final class ClientThread: Sendable {
         for waiter in unhandled.endWaiters { waiter.resume() }
     }
 
-    /// Waits until the thread has ended, and returns why.
+    /// Waits until the client is closed or its thread has ended, and returns why.
     func waitForEnd() async -> LeaseholdError.NotDoneReason {
         environment?.beginWait()
         defer { environment?.endWait() }
         await withCheckedContinuation { continuation in
             let hasEnded = commandQueue.withLock { queue in
-                if case .ended = queue.phase { return true }
-                queue.endWaiters.append(continuation)
-                return false
+                switch queue.phase {
+                case .closed, .ended: return true
+                case .notStarted, .running:
+                    queue.endWaiters.append(continuation)
+                    return false
+                }
             }
             if hasEnded { continuation.resume() }
         }
@@ -272,7 +284,7 @@ final class ClientThread: Sendable {
             switch queue.phase {
             case .notStarted: return queue.end(.stopped)
             case .running: queue.enqueue(.stop(deadline: limit.map { now + Nanoseconds($0) }))
-            case .ended: break
+            case .closed, .ended: break
             }
             return nil
         }

@@ -36,6 +36,8 @@ struct CommandQueue {
     enum Phase {
         case notStarted
         case running
+        /// The client is closed. The thread only renews the leases of overdue bodies, and releases them.
+        case closed
         case ended(LeaseholdError.NotDoneReason)
     }
 
@@ -67,10 +69,17 @@ struct CommandQueue {
     var unavailableReason: LeaseholdError.NotDoneReason? {
         switch phase {
         case .running: nil
+        case .closed: .stopped
         case .ended(let reason): reason
         // Another caller has just failed to start the thread.
         case .notStarted: .system("the client's thread could not be started")
         }
+    }
+
+    /// Whether a command is a release that a closed client still sends.
+    func isLateRelease(_ command: Command) -> Bool {
+        guard case .closed = phase, case .submit(let call, _) = command else { return false }
+        return call.traits.queue == .releases
     }
 
     /// Marks the thread as ended, and returns what it did not handle.

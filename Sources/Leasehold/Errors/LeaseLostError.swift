@@ -52,11 +52,10 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
     case expiredLocally
     /// The lease expired while the process was paused, for about this time.
     case processPaused(Duration)
-    /// The work has outlasted its grace or its progress timeout. The lease is left to expire. But if the work returns
-    /// within a second after its grace, the lease is released, and only the work has seen this reason.
+    /// The work has outlasted its grace or its progress timeout. Only the progress timeout ends the renewals. After the
+    /// grace, the work may no longer use the lease, but the client renews it until the work returns.
     case hung
-    /// The program dropped its last reference to the lease without releasing it, so that the lease was no longer
-    /// renewed.
+    /// The program dropped its last reference to the lease without releasing it, and then closed the client.
     case dropped
     /// The holder released the lease.
     case released

@@ -14,6 +14,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .waitingForOwnLease: "waiting_for_own_lease"
         case .lost(let loss): loss.reason == .released ? "lease_released" : "lease_lost"
         case .bodyFailed: "body_failed"
+        case .bodyOverdue: "body_overdue"
         case .bodyStillRunning: "body_still_running"
         case .releaseFailed: "release_failed"
         case .successDelayed: "success_delayed"
@@ -42,7 +43,7 @@ extension LeaseClient.Event: CustomStringConvertible {
             }
         case .ending: .notice
         case .acquireFailed, .atRisk, .dropped, .waitingForOwnLease, .releaseFailed, .clusterChanged, .eventsDropped,
-            .identityExpires, .fileUnusable, .bodyFailed, .successDelayed, .successNotRecorded:
+            .identityExpires, .fileUnusable, .bodyFailed, .bodyOverdue, .successDelayed, .successNotRecorded:
             .warning
         case .bodyStillRunning: .error
         }
@@ -61,8 +62,8 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .atRisk(let name, _, let remaining):
             "could not renew lease '\(name)', which is held for another \(remaining); trying again"
         case .ending(let name, _, let reason, let remaining): "lease '\(name)' ends in \(remaining): \(reason)"
-        case .dropped(let name, _, let remaining):
-            "lease '\(name)' was dropped without a release, and expires in \(remaining)"
+        case .dropped(let name, _, _):
+            "lease '\(name)' was dropped without a release, and stays held until the client closes: use withLease"
         case .waitingForOwnLease(let name, let token):
             "waiting for lease '\(name)', which this client holds with token \(token): release it first"
         case .lost(let loss):
@@ -72,6 +73,9 @@ extension LeaseClient.Event: CustomStringConvertible {
             "the work under lease '\(name)' failed, and begins again in \(delay): \(error)"
         case .bodyFailed(let name, _, let error, nil):
             "the work under lease '\(name)' failed while it was stopping: \(error)"
+        case .bodyOverdue(let name, _, let time):
+            "the work under lease '\(name)' is overdue: it has not returned \(formatRemaining(Nanoseconds(time))) after "
+                + "it was asked to stop; the lease is renewed until it returns, unless a progressTimeout ends first"
         case .bodyStillRunning(let loss): "the work under a lost lease still runs: \(loss)"
         case .releaseFailed(let name, _, let error):
             "could not release lease '\(name)', so that others may have to wait until it expires: \(error)"
@@ -107,6 +111,8 @@ extension LeaseClient.Event: CustomStringConvertible {
             Self.lease(name, token, ["reason": reason.code, "remaining_ms": remaining.wholeMilliseconds])
         case .lost(let loss), .bodyStillRunning(let loss):
             Self.lease(loss.name, loss.token, ["reason": loss.reason.code])
+        case .bodyOverdue(let name, let token, let time):
+            Self.lease(name, token, ["since_stop_ms": time.wholeMilliseconds])
         case .bodyFailed(let name, let token, let error, let delay):
             Self.lease(
                 name, token, ["error": error, "retry_after_ms": delay?.wholeMilliseconds].compactMapValues { $0 })

@@ -39,8 +39,8 @@ extension LeaseClient {
         case atRisk(name: String, token: Lease.Token, remaining: Duration)
         /// An administrator ends the lease. It is held for the remaining time, and not renewed.
         case ending(name: String, token: Lease.Token, TenureEndReason, remaining: Duration)
-        /// The program dropped its last reference to a lease without releasing it. The lease is not renewed any more,
-        /// and is held for the remaining time.
+        /// The program dropped its last reference to a lease without releasing it. The lease is held for the
+        /// remaining time, and renewed until the client is closed.
         case dropped(name: String, token: Lease.Token, remaining: Duration)
         /// An acquire waits for a lease that this client holds through `acquire`. It hangs unless another task releases
         /// the lease. Reported once for each tenure.
@@ -50,7 +50,10 @@ extension LeaseClient {
         /// A body has failed, and no caller gets the error. The client acquires the lease again after the delay. Without
         /// a delay, the body was being stopped.
         case bodyFailed(name: String, token: Lease.Token, error: String, retryAfter: Duration?)
-        /// A body has not returned within the delay of its ``LossPolicy``.
+        /// A body has not returned in time after it was asked to stop. The client renews the lease until the body
+        /// returns, or until its `progressTimeout` ends. The event repeats at growing intervals.
+        case bodyOverdue(name: String, token: Lease.Token, sinceStop: Duration)
+        /// A body whose lease is lost has not returned within the delay of its ``LossPolicy``.
         case bodyStillRunning(LeaseLostError)
         /// A release failed that no caller waits for. Others may have to wait until the lease expires.
         case releaseFailed(name: String, token: Lease.Token, LeaseholdError)

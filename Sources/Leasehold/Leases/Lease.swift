@@ -20,7 +20,7 @@ internal import LeaseholdClientCore
 /// that rejects tokens lower than the highest one it has seen is safe with any clock.
 ///
 /// Keep a reference while the work runs, and then call ``release(timeout:)``. A lease whose last reference is dropped is
-/// no longer renewed, and runs to its deadline. It is not released, because the work may still run.
+/// renewed until its client is closed, and then expires. It is not released, because the work may still run.
 /// ``LeaseClient/Event/dropped(name:token:remaining:)`` reports it.
 public class Lease: @unchecked Sendable {
     let tenure: SharedTenure
@@ -177,10 +177,11 @@ public class Lease: @unchecked Sendable {
         if case .ended(let reason) = recordProgress() { throw tenure.lostError(reason) }
     }
 
-    /// Restarts the progress timeout of the work, and returns the status of this lease.
+    /// Returns the status of this lease, and restarts the progress timeout of the work if the lease is usable.
     func recordProgress() -> SharedTenure.Status {
         let (status, mustReport) = tenure.recordCheck()
         if mustReport { thread?.enqueue(.workDeadlineChanged(tenure)) }
+        guard case .held = status else { return status }
         for other in allTenures where other.recordCheck().mustReport { thread?.enqueue(.workDeadlineChanged(other)) }
         return status
     }

@@ -35,8 +35,8 @@ final class SharedTenure: Sendable {
         mutating func hasFired(_ signal: Signal, now: MonotonicTime) -> Bool {
             switch signal {
             case .stop: validity.isStopping(now: now)
-            case .endOfUse: validity.endReason != nil || validity.interruptedAt != nil
-            case .end: validity.endReason != nil
+            case .endOfUse: validity.endReasonForWork != nil || validity.interruptedAt != nil
+            case .end: validity.endReasonForWork != nil
             }
         }
 
@@ -56,7 +56,7 @@ final class SharedTenure: Sendable {
         case stop
         /// The grace of the work has ended.
         case endOfUse
-        /// The tenure has ended.
+        /// The tenure has ended, or its work is overdue.
         case end
     }
 
@@ -146,6 +146,11 @@ final class SharedTenure: Sendable {
         state.withLock { state in state.validity.endReason.map(TenureEndReason.init) }
     }
 
+    /// The end that was signalled to the work. For overdue work, it precedes the end of the tenure.
+    var endReasonForWork: TenureEndReason? {
+        state.withLock { state in state.validity.endReasonForWork.map(TenureEndReason.init) }
+    }
+
     /// How long the lease is held unless it is renewed; zero after the deadline. A release does not change this.
     var remaining: Duration { withValidity { validity, now in max(.zero, Duration(validity.heldUntil - now)) } }
 
@@ -161,7 +166,7 @@ final class SharedTenure: Sendable {
     /// Waits for the end of the tenure. Returns nil if the calling task is cancelled.
     /// - Parameter isInBackground: The wait is not one of the program.
     func waitForEnd(isInBackground: Bool = false) async -> TenureEndReason? {
-        await wait(for: .end, isInBackground: isInBackground) ? endReason : nil
+        await wait(for: .end, isInBackground: isInBackground) ? endReasonForWork : nil
     }
 
     /// Waits in the background until the tenure or the grace of its work ends. Returns false if the calling task is
@@ -273,7 +278,7 @@ final class SharedTenure: Sendable {
         }.get()
     }
 
-    /// Resumes the tasks that wait for the end of the grace. Returns the body to cancel.
+    /// Resumes the tasks that wait for the end of the grace, or for a loss of overdue work. Returns the body to cancel.
     func handleInterruption() -> Work? {
         let (work, waiters) = state.withLock { state in (state.work, state.takeWaiters(now: now)) }
         Self.resume(waiters)

@@ -197,7 +197,7 @@ final class PartitionTasks: Sendable {
 
     /// Tells the worker of a body that hangs, or that outlasts its grace after another loss. Such a body may never return.
     private func watchForHang(of number: Int, under tenure: SharedTenure) {
-        guard let reason = tenure.endReason ?? tenure.pendingEndReason else { return }
+        guard let reason = tenure.endReasonForWork ?? tenure.pendingEndReason else { return }
         state.withLock { state in
             guard tenure.isWorking, state.graceTimers[number] == nil else { return }
             state.graceTimers[number] = Task {
@@ -213,7 +213,7 @@ final class PartitionTasks: Sendable {
 
     private func handleHang(of number: Int, under tenure: SharedTenure, _ state: inout State, _ now: MonotonicTime) {
         state.worker.handleHang(of: number, now: now)
-        guard options.onError == .stop, tenure.endReason == .hung, !state.worker.isStopping else { return }
+        guard options.onError == .stop, tenure.endReasonForWork == .hung, !state.worker.isStopping else { return }
         state.fail(tenure.lostError(.hung))
     }
 

@@ -138,6 +138,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case budgetIgnored = "budget-ignored"
     case waitersMissingFromSnapshot = "waiters-missing-from-snapshot"
     case transferredLeaseStillHeld = "transferred-lease-still-held"
+    case overdueWorkGivenUp = "overdue-work-given-up"
     case waitNeverCancelled = "wait-never-cancelled"
     case termsForgottenInQueue = "terms-forgotten-in-queue"
 

@@ -50,7 +50,7 @@ package enum LossReason: Hashable, Sendable {
     case shutDown
     /// The work under the lease has missed its deadline for progress, or has outlasted its grace.
     case hung
-    /// The program dropped the lease without releasing it, so that it was no longer renewed.
+    /// The program dropped the lease without releasing it, and then closed its client.
     case dropped
 
     /// Converts the cluster's reason for the end of a claim, with its note.

@@ -4,7 +4,7 @@ package import LeaseholdBase
 extension TenureRegistry {
     /// Begins to stop the client: stops all acquires, and asks the work under each tenure to stop.
     /// - Returns: What the driver does with each tenure, such as cancelling its work, or finishing and releasing it.
-    ///   Dropped and hung leases are omitted. They are left to expire, because their work may still run.
+    ///   Dropped leases, and those of hung or overdue work, are omitted, because their work may still run.
     package mutating func stop(
         _ core: inout ClientCore, now: MonotonicTime
     ) -> [(tenure: Tenure, action: TenureValidity.StopAction)] {
@@ -13,8 +13,8 @@ extension TenureRegistry {
         // The client does not wait for leases that are lost.
         for request in lateReleases { core.abandon(request, now: now) }
         lateReleases = []
-        expiringLeases = all.filter { $0.isLeftToExpire }.map { $0.lease }
-        return all.filter { !$0.isLeftToExpire }.map { tenure in
+        unawaitedLeases = all.filter { !$0.isAwaited }.map { $0.lease }
+        return all.filter { $0.isAwaited }.map { tenure in
             let action = tenure.withValidity { validity, now in validity.stop(now: now) }
             updateWorkDeadline(of: tenure, &core, now: now)
             return (tenure, action)
@@ -33,12 +33,12 @@ extension TenureRegistry {
     }
 
     /// The latest time until which work may still run in a stopping client. This is the end of the last lease, not
-    /// counting leases that are left to expire or whose release is queued.
+    /// counting leases that the client does not wait for, or whose release is queued.
     /// - Complexity: O(leases)
     package var lastWorkDeadline: MonotonicTime {
         let queued = Set(queuedReleases.map { $0.lease.slot })
         var last = MonotonicTime.zero
-        for case .some(let tenure) in tenures where !tenure.isLeftToExpire && !queued.contains(tenure.lease.slot) {
+        for case .some(let tenure) in tenures where tenure.isAwaited && !queued.contains(tenure.lease.slot) {
             last = Swift.max(last, tenure.withValidity { validity, _ in validity.heldUntil })
         }
         return last
@@ -48,8 +48,31 @@ extension TenureRegistry {
     package func isDone(_ core: borrowing ClientCore) -> Bool {
         guard queuedReleases.isEmpty, core.requestsInFlight == 0 else { return false }
         var remainingCount = core.managedLeaseCount
-        for lease in expiringLeases where core.lease(lease) != nil { remainingCount -= 1 }
+        for lease in unawaitedLeases where core.lease(lease) != nil { remainingCount -= 1 }
         return remainingCount == 0
+    }
+
+    /// Ends the wait of a stopping client. Work that still runs is overdue from now on, and dropped leases expire.
+    /// - Returns: The tenures whose work has become overdue. The driver treats them as after ``takeOverruns(_:now:)``.
+    package mutating func close(_ core: inout ClientCore, now: MonotonicTime) -> [Tenure] {
+        var overdue: [Tenure] = []
+        for tenure in all {
+            if tenure.withValidity({ validity, _ in validity.isDropped }) {
+                core.limitRenewal(of: tenure.lease, until: now, now: now)
+            }
+            guard tenure.withValidity({ validity, now in validity.markOverdueAtClose(now: now) }) else { continue }
+            overdue.append(tenure)
+            unawaitedLeases.append(tenure.lease)
+            updateWorkDeadline(of: tenure, &core, now: now)
+        }
+        return overdue
+    }
+
+    /// Whether a stopping client still renews a lease for overdue work, or has yet to release such a lease.
+    package var hasOverdueWork: Bool {
+        unawaitedLeases.contains { lease in
+            self[lease]?.withValidity { validity, _ in validity.overdue != nil && !validity.isHung } ?? false
+        }
     }
 
     /// Fails all releases that were not answered, after the core was shut down. Returns the tenures that are still
@@ -63,5 +86,8 @@ extension TenureRegistry {
 }
 
 extension ManagedTenure {
-    fileprivate var isLeftToExpire: Bool { withValidity { validity, _ in validity.isDropped || validity.isHung } }
+    /// Whether a stopping client waits for the release of this tenure.
+    var isAwaited: Bool {
+        withValidity { validity, _ in !validity.isDropped && !validity.isHung && validity.overdue == nil }
+    }
 }

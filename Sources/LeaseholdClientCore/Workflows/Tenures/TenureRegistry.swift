@@ -46,7 +46,8 @@ package enum AcquireOutcome: Sendable {
 /// A tenure begins with ``add(_:isAbandoned:_:now:)``. The driver passes changes of its lease to
 /// ``handleChange(of:to:_:now:)``. Each tenure is released once. If the release fails, the waiting caller gets the
 /// failure. If no caller waits, the failure is added to ``failures``. To end the client, the driver calls
-/// ``stop(_:now:)``, then ``sendQueuedReleases(_:now:)`` in each turn until ``isDone(_:)``, and finally ``shutDown()``.
+/// ``stop(_:now:)``, then ``sendQueuedReleases(_:now:)`` in each turn until ``isDone(_:)`` or its time limit, and then
+/// ``close(_:now:)``. It keeps the core running while ``hasOverdueWork``, and finally calls ``shutDown()``.
 package struct TenureRegistry<Tenure: ManagedTenure> {
     struct Release {
         var request: RequestHandle
@@ -72,8 +73,9 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
     var queuedReleases: [Tenure] = []
     /// The release requests for leases that were already lost. No caller waits for them.
     var lateReleases: [RequestHandle] = []
-    /// Leases that were dropped, or whose work hangs. A stopping client neither releases them nor waits for them.
-    var expiringLeases: [LeaseHandle] = []
+    /// Leases that were dropped, or whose work hangs or is overdue. A stopping client neither releases them nor waits
+    /// for them.
+    var unawaitedLeases: [LeaseHandle] = []
     /// When the driver has to call ``takeOverruns(_:now:)``.
     package private(set) var nextWorkDeadline = MonotonicTime.never
     /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
@@ -115,8 +117,8 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         if let limit { core.limitRenewal(of: tenure.lease, until: limit, now: now) }
     }
 
-    /// Returns the tenures whose work has missed a deadline. The driver interrupts the work, or finishes the tenure as
-    /// lost if the work hangs.
+    /// Returns the tenures whose work has missed a deadline. The driver signals that to the work, and finishes the
+    /// tenure as lost if the work hangs.
     ///
     /// The lease of hung work is no longer renewed. It is not released, because the work may still run (trap 60).
     /// - Complexity: O(leases) at ``nextWorkDeadline``, otherwise O(1)
@@ -127,13 +129,13 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         nextWorkDeadline = .never
         var overruns: [(tenure: Tenure, overrun: TenureValidity.Overrun)] = []
         for case .some(let tenure) in tenures {
+            let wasAwaited = tenure.isAwaited
             let (overrun, deadline) = tenure.withValidity { ($0.detectOverrun(now: $1), $0.workDeadline) }
             if deadline > now { nextWorkDeadline = Swift.min(nextWorkDeadline, deadline) }
             guard let overrun else { continue }
             overruns.append((tenure, overrun))
-            guard overrun == .hung else { continue }
-            core.limitRenewal(of: tenure.lease, until: now, now: now)
-            if isStopping { expiringLeases.append(tenure.lease) }
+            if overrun == .hung { core.limitRenewal(of: tenure.lease, until: now, now: now) }
+            if isStopping, wasAwaited, !tenure.isAwaited { unawaitedLeases.append(tenure.lease) }
         }
         return overruns
     }

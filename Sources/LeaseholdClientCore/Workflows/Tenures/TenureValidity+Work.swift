@@ -2,9 +2,7 @@ package import LeaseholdBase
 
 /// The work under a tenure: when it is cancelled, and what it learns when it has returned.
 extension TenureValidity {
-    /// How long work may take to return after it was interrupted at the end of its grace. Work that takes longer counts
-    /// as hung.
-    package static let returnAllowance = Nanoseconds.seconds(1)
+    private var isStopRequested: Bool { stopRequestedAt != nil }
 
     /// Records that work begins. Returns true if it must be cancelled at once: the tenure has ended or is about to
     /// (trap 59), or the work was asked to stop.
@@ -16,10 +14,11 @@ extension TenureValidity {
     }
 
     /// Records that the work has returned.
-    /// - Returns: The reason if the lease was lost before the work returned. Nil if the lease is still held, or if its
-    ///   holder has given it up.
+    /// - Returns: The reason if the lease was lost before the work returned, or if the work was overdue. Nil if the
+    ///   lease is still held, or if its holder has given it up.
     package mutating func finishWork(now: MonotonicTime) -> LossReason? {
         (isWorking, hasWorkReturned) = (false, true)
+        if let overdue { return overdue.reason }
         if isReleased || resignation != nil && !isHung { return nil }
         if case .ended(let reason) = status(now: now) { return reason }
         return nil
@@ -39,7 +38,7 @@ extension TenureValidity {
 
     /// Asks the work to stop, and starts its grace. Work that begins later is cancelled at once.
     package mutating func stop(now: MonotonicTime) -> StopAction {
-        isStopRequested = true
+        stopRequestedAt = stopRequestedAt ?? now
         guard isWorking else { return isScoped ? .leaveToOwner : .release }
         // Start the work's own grace, unless an administrator is ending the lease. In that case, the administrator has
         // already chosen how much time the work gets.
@@ -56,14 +55,18 @@ extension TenureValidity {
     }
 
     /// Returns the status as the work sees it, which says whether the work may use the lease. The client can hold the
-    /// lease for longer than the work may use it, for example after a refused transfer.
+    /// lease for longer than the work may use it, after a refused transfer and for overdue work.
     package mutating func statusForWork(now: MonotonicTime) -> Status {
+        if let overdue { return .ended(overdue.reason) }
         let status = status(now: now)
         guard case .held = status else { return status }
         if let resignation { return .ended(resignation) }
         if hasWorkReturned { return .ended(pendingEndReason ?? .released) }
         return interruptedAt == nil ? status : .ended(.hung)
     }
+
+    /// The end that the driver has signalled to the work, or nil if it has signalled none.
+    package var endReasonForWork: LossReason? { overdue?.reason ?? endReason }
 
     /// Whether the work should stop: it was asked to finish, or its lease is ending or has ended.
     package mutating func isStopping(now: MonotonicTime) -> Bool {
@@ -76,38 +79,5 @@ extension TenureValidity {
     package var isWorkCancelled: Bool {
         let isStoppedWithoutGrace = isStopRequested && !finishesInGrace
         return isWorking && (isStoppedWithoutGrace || pendingEndReason != nil)
-    }
-
-    /// What happens to work that has missed a deadline.
-    package enum Overrun: Hashable, Sendable {
-        /// The grace has ended. The driver interrupts the work. The lease is still renewed, and is released if the work
-        /// returns within ``returnAllowance``.
-        case interrupted
-        /// The work hangs. The lease is lost.
-        case hung
-    }
-
-    /// The time at which the work is interrupted or counts as hung, unless it returns or makes progress first.
-    var workDeadline: MonotonicTime {
-        guard !hasWorkReturned, !isDropped, !isHung, endReason == nil else { return .never }
-        // Interrupted work cannot make progress any more.
-        if let interruptedAt { return interruptedAt + Self.returnAllowance }
-        return min(graceEnd, progressDeadline)
-    }
-
-    private var progressDeadline: MonotonicTime { progressTimeout.map { checkedAt + $0 } ?? .never }
-
-    /// Returns an overrun if the lease is held and its work has missed a deadline. Each overrun is returned once.
-    mutating func detectOverrun(now: MonotonicTime) -> Overrun? {
-        guard now >= workDeadline, case .held = status(now: now) else { return nil }
-        // Only work with a grace is interrupted here. Other work was already cancelled when it was asked to stop, so it
-        // counts as hung at once.
-        let awaitsInterruption = finishesInGrace && interruptedAt == nil
-        if awaitsInterruption, now < progressDeadline {
-            interruptedAt = now
-            return .interrupted
-        }
-        isHung = true
-        return .hung
     }
 }

@@ -37,13 +37,15 @@ package struct TenureValidity: Hashable, Sendable {
     package var isDropped = false
     /// Whether an orderly stop leaves the work uninterrupted until its grace ends.
     package var finishesInGrace = false
-    /// Whether the work was asked to stop. New work is cancelled at once.
-    package internal(set) var isStopRequested = false
+    /// When the work was first asked to stop. New work is then cancelled at once.
+    package internal(set) var stopRequestedAt: MonotonicTime?
     /// How the holder has given up the lease: by a release or a transfer. Nil if it has not. The work can no longer use
     /// the lease, but this does not count as a loss.
     package internal(set) var resignation: LossReason?
-    /// Whether the work counts as hung because it has missed a deadline. The lease then counts as lost.
+    /// Whether the work has made no progress for its progress timeout. The lease then counts as lost.
     var isHung = false
+    /// Set if the work has not returned in time after a stop.
+    package internal(set) var overdue: OverdueWork?
     var hasWorkReturned = false
     var graceEnd = MonotonicTime.never
     /// When the work was interrupted because its grace had ended. From then on, it cannot use the lease.
@@ -79,21 +81,21 @@ package struct TenureValidity: Hashable, Sendable {
         return .ended(.expiredLocally)
     }
 
-    /// Records that the work has checked the lease, which counts as progress.
+    /// Records that the work has checked the lease, which counts as progress if the work may still use the lease.
     /// - Returns: The status, and whether the caller must report the progress to the client, so that the client keeps
     ///   renewing the lease. A report is needed at most eight times per progress timeout.
     package mutating func recordCheck(now: MonotonicTime) -> (Status, mustReport: Bool) {
         let status = statusForWork(now: now)
-        guard let progressTimeout else { return (status, false) }
+        guard let progressTimeout, case .held = status else { return (status, false) }
         checkedAt = now
-        guard case .held = status, now - reportedAt >= progressTimeout / 8 else { return (status, false) }
+        guard now - reportedAt >= progressTimeout / 8 else { return (status, false) }
         reportedAt = now
         return (status, true)
     }
 
     /// Until when the lease may be renewed. Nil if there is no limit, or if the tenure has ended.
     package var renewalLimit: MonotonicTime? {
-        wasSeenExpired || isDropped || isHung || endReason != nil ? nil : checkDeadline
+        wasSeenExpired || isHung || endReason != nil ? nil : checkDeadline
     }
 
     /// When renewals stop unless the work checks the lease again. An eighth is added to the progress timeout, because
@@ -144,13 +146,12 @@ package struct TenureValidity: Hashable, Sendable {
         return finish(pendingEndReason ?? .released, isReleased: true)
     }
 
-    /// Returns `hung` or `dropped` if that is why the client stopped renewing the lease. Otherwise returns the given
-    /// reason.
+    /// Returns `hung` if that is why the client stopped renewing the lease, and `dropped` if that is why it did not
+    /// release the lease at its end. Otherwise returns the given reason.
     package func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
         if isHung { return .hung }
         if isDropped, reason == .shutDown { return .dropped }
         guard reason == .expiredLocally || reason == .expired else { return reason }
-        if isDropped { return .dropped }
         guard let checkDeadline, now >= checkDeadline else { return reason }
         return .hung
     }

@@ -60,6 +60,20 @@ def test_size_changes_the_list_of_names_but_not_the_pod_template(render):
     assert [each["ConfigMap/leasehold"]["data"]["leasehold.conf"].count(".svc.") for each in (three, five)] == [3, 5]
 
 
+def test_pods_never_share_a_machine_unless_that_is_allowed(render):
+    nodes = render("replicas=3")["StatefulSet/leasehold"]["spec"]
+    rules = nodes["template"]["spec"]["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+    assert rules == [{"topologyKey": "kubernetes.io/hostname", "labelSelector": nodes["selector"]}]
+    relaxed = render("spread.machines=ScheduleAnyway")["StatefulSet/leasehold"]["spec"]["template"]["spec"]
+    assert "affinity" not in relaxed
+    assert {rule["whenUnsatisfiable"] for rule in relaxed["topologySpreadConstraints"]} == {"ScheduleAnyway"}
+
+
+def test_notes_name_the_value_that_lets_pods_share_a_machine():
+    notes = helm("install", "leasehold", CHART, "--dry-run=client").split("\nNOTES:\n")[1]
+    assert "--set spread.machines=ScheduleAnyway" in notes
+
+
 def test_chart_creates_no_key_and_pods_mount_only_that_of_the_nodes(render):
     objects = render(EVERYTHING)
     assert not [name for name in objects if name.startswith("Secret/")]

@@ -18,6 +18,8 @@ pytestmark = [pytest.mark.nightly, pytest.mark.kubernetes, pytest.mark.timeout(1
 DNS_CACHE_SECONDS = 30
 #: Seconds after which a holder without renewals has lost its lease, and Kubernetes has noticed its exit.
 LONGER_THAN_TTL = 20
+#: Five pods fit on the three machines of the test cluster only with this value.
+SHARED_MACHINES = "--set spread.machines=ScheduleAnyway"
 #: Stands in for a definition of the Prometheus operator. test_chart.py checks the objects against the real schemas.
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1
@@ -89,7 +91,7 @@ def holders(release):
 
 @pytest.fixture
 def holders_of_five(prepared):
-    prepared.install("--set replicas=5")
+    prepared.install(f"--set replicas=5 {SHARED_MACHINES}")
     return Holders(prepared)
 
 
@@ -236,13 +238,15 @@ def test_upgrade_while_a_lost_volume_is_replaced(release, holders, next_tag):
     holders.check()
 
 
-def test_scaling_up_and_down_and_up_with_retained_volumes(release, holders):
-    first, statuses = uids(release), []
+def test_scaling_up_and_down_and_up_with_retained_volumes(prepared):
+    prepared.install(SHARED_MACHINES)
+    holders = Holders(prepared)
+    first, statuses = uids(prepared), []
     for size in (5, 3, 5):
-        release.scale(size)
-        statuses.append(release.wait_until_settled(size))
-        assert len(release.shell("kubectl get pvc -o name").split()) == 5
-    assert first <= uids(release), "scaling has restarted a pod"
+        prepared.scale(size)
+        statuses.append(prepared.wait_until_settled(size))
+        assert len(prepared.shell("kubectl get pvc -o name").split()) == 5
+    assert first <= uids(prepared), "scaling has restarted a pod"
     assert identities(statuses[2])["leasehold-4"] > max(identities(statuses[0]).values())
     holders.check()
 

@@ -52,8 +52,10 @@ resources:
 # `replicas`, Kubernetes needs up to 90 s to show the nodes the new list. Pods get 30 s more before they are killed.
 stopWaitSeconds: 120
 
-# How pods are spread: DoNotSchedule or ScheduleAnyway. Two nodes on one machine fail together.
+# How pods are spread: DoNotSchedule or ScheduleAnyway.
 spread:
+  # With DoNotSchedule, a pod stays pending until it has a machine of its own. ScheduleAnyway lets pods share a machine,
+  # whose failure can then stop the cluster.
   machines: DoNotSchedule
   zones: ScheduleAnyway
 nodeSelector: {}

@@ -23,6 +23,15 @@ spec:
       priorityClassName: {{ . | quote }}
       {{- end }}
       terminationGracePeriodSeconds: {{ add $pauseSeconds .Values.stopWaitSeconds 30 }}
+      {{- if eq .Values.spread.machines "DoNotSchedule" }}
+      # The constraints below only balance the pods. Their minDomains would depend on replicas, so scaling would restart all.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- include "leasehold.nodeLabels" . | nindent 18 }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range $key, $rule := dict "kubernetes.io/hostname" .Values.spread.machines "topology.kubernetes.io/zone" .Values.spread.zones }}
         - topologyKey: {{ $key }}

@@ -13,9 +13,63 @@ final class ForeignCallTests: XCTestCase {
         #"{"metadata": {"name": "a"}, "spec": {"holderIdentity": "one", "leaseDurationSeconds": 10}}"#
     private static let granted = RequestResult.done(
         .outcome(
-            .recordWritten(version: 10, claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(11)))))
+            .recordWritten(version: 10, claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(16)))))
 
-    /// client-go counts its lease from the reply, and the claim lasts only a tenth longer than the duration.
+    /// The usual times are 15 s, 10 s and 2 s. The leader waits for RetryPeriod after the latest possible reply, tries to
+    /// renew for RenewDeadline, and tries to release for as long again.
+    func testClaimOutlastsClientGoWithReleaseOnCancel() {
+        forEachCase([Int32(15), 60, 54_000]) { seconds in
+            let duration = LeaseDuration(seconds: seconds)
+            let renewDeadline = Nanoseconds.seconds(Int64(seconds)) * 2 / 3
+            let retryPeriod = renewDeadline / 5
+            let stopsAt = CallDriver.start + duration.replyLimit + retryPeriod + renewDeadline * 2
+            XCTAssertLessThanOrEqual(stopsAt, ValidityRule().deadline(sentAt: CallDriver.start, validFor: duration.ttl))
+            XCTAssertLessThan(retryPeriod + duration.replyLimit, duration.releaseLimit)
+            XCTAssertLessThan(duration.releaseLimit, renewDeadline)
+        }
+        XCTAssertEqual(LeaseDuration(seconds: 15).ttl, .seconds(24))
+    }
+
+    func testDurationWhoseTTLExceedsADayIsRefused() {
+        let cases: [(seconds: Int32, status: Int?)] = [
+            (1, nil), (54_000, nil), (54_001, 422), (.max, 422), (0, 422), (.min, 422),
+        ]
+        forEachCase(cases) { seconds, status in
+            let body = #"{"metadata": {"name": "a"}, "spec": {"leaseDurationSeconds": \#(seconds)}}"#
+            var driver = try CallDriver(Self.create, body)
+            driver.answer([])
+            XCTAssertEqual(driver.status, status)
+            XCTAssertEqual(driver.text.contains("must be from 1 to 54000"), (status == 422))
+        }
+    }
+
+    func testRefusedTTLIsReportedAsARangeOfDurations() throws {
+        var driver = try CallDriver(Self.create, Self.lease)
+        driver.answer([])
+        let refusal = LeaseError.ttlOutOfRange(minimum: .seconds(2), maximum: .seconds(15))
+        driver.answer(.done(.outcome(.refused(refusal))), after: .zero)
+        XCTAssertEqual(driver.status, 422)
+        assertContains(driver.text, "spec.leaseDurationSeconds must be from 2 to 9")
+    }
+
+    /// Version 0.1.0 has accepted durations up to 78,545 s.
+    func testStoredLeaseKeepsItsDuration() throws {
+        let content = Array(#"{"metadata":{},"spec":{"leaseDurationSeconds":78545}}"#.utf8)
+        var driver = try CallDriver("GET /apis/coordination.k8s.io/v1/namespaces/default/leases/a")
+        driver.answer([StoredRecord(name: "k8s/default/a", content: content, version: 5, createdIndex: 5)])
+        assertContains(driver.text, "78545")
+    }
+
+    func testSessionWithoutATTLIsRefused() {
+        forEachCase(["", "{}", #"{"TTL": ""}"#, #"{"TTL": "0s"}"#, #"{"TTL": null}"#]) { body in
+            let driver = try CallDriver("PUT /v1/session/create", body)
+            XCTAssertEqual(driver.status, 400)
+            assertContains(driver.text, "needs a TTL")
+            assertEmpty(driver.call.channel.pending)
+        }
+    }
+
+    /// client-go counts its lease from the reply.
     func testGrantIsReportedOnlyWithinATenthOfTheDuration() {
         let cases: [(milliseconds: Int64, status: Int)] = [(999, 201), (1_000, 504)]
         forEachCase(cases) { milliseconds, status in

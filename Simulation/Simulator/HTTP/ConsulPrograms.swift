@@ -28,9 +28,10 @@ final class ConsulLock: HTTPProgram {
         send(line, body, to: address, timeout: nil, then: completion)
     }
 
-    /// With a health check, the session needs no TTL and no renewals: the agent ends it when the process dies.
+    /// With a health check, the session has a long TTL and no renewals: the agent ends it when the process dies.
     private func createSession(withCheck hasCheck: Bool) {
-        let body = hasCheck ? #"{"Checks": ["serfHealth", "service:worker"]}"# : #"{"TTL": "\#(plan.ttl)s"}"#
+        let checked = #"{"TTL": "1h", "Checks": ["serfHealth", "service:worker"]}"#
+        let body = hasCheck ? checked : #"{"TTL": "\#(plan.ttl)s"}"#
         request("PUT /v1/session/create", body) { [unowned self] response in
             guard let id = response?.json["ID"]?.stringValue else {
                 return after(.milliseconds(200)) { [unowned self] in createSession(withCheck: false) }

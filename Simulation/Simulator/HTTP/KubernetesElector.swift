@@ -2,7 +2,8 @@ import LeaseholdBase
 
 /// The leader election of client-go, with the proportions of its usual 15 s, 10 s and 2 s.
 ///
-/// A leader counts from the reply. It stops when no renewal has succeeded for the retry period and the renew deadline.
+/// A leader counts from the reply. When no renewal has succeeded for the retry period and the renew deadline, it tries
+/// to release for up to another renew deadline, and only then stops, as with `ReleaseOnCancel`.
 final class KubernetesElector: HTTPProgram {
     /// What the elector has last read or written.
     private struct Observed {
@@ -23,7 +24,7 @@ final class KubernetesElector: HTTPProgram {
     private var renewDeadline: Nanoseconds { ttl * 2 / 3 }
     private var retryPeriod: Nanoseconds { ttl * 2 / 15 }
     /// How long a claim lasts that is not released.
-    private var lifetime: Nanoseconds { ttl + ttl / 10 }
+    private var lifetime: Nanoseconds { ttl * 8 / 5 }
 
     init(_ number: Int, address: String, beside host: SimulatedProcess, in scene: HTTPScene) {
         self.address = address
@@ -107,11 +108,13 @@ final class KubernetesElector: HTTPProgram {
     /// Continues after a successful write.
     private func lead(until end: MonotonicTime) {
         cancelAll()
-        hold(until: now + retryPeriod + renewDeadline)
+        hold(until: now + retryPeriod + renewDeadline * 2)
         after(retryPeriod) { [unowned self] in now < end ? renew(until: end) : resign() }
         after(retryPeriod + renewDeadline) { [unowned self] in
+            let stopsAt = now + renewDeadline
             lose("the renew deadline has passed")
-            release()
+            if plan.electors == .clientGo { hold(until: stopsAt) }
+            release(isLate: true)
         }
     }
 
@@ -132,22 +135,23 @@ final class KubernetesElector: HTTPProgram {
         switch random.below(4) {
         case 0: crash(blockingFor: takeover)
         case 1:
-            let hang = random.duration(in: ttl...(ttl * 2))
+            let hang = random.duration(in: (ttl * 3 / 2)...(ttl * 5 / 2))
             block(for: max(takeover, hang))
             after(hang) { [unowned self] in
-                guard plan.electors == .patching else { return release() }
+                guard plan.electors == .patching else { return release(isLate: true) }
                 patch { [unowned self] isRenewed in isRenewed ? lead(until: now + ttl) : campaign() }
             }
-        default: release()
+        default: release(isLate: false)
         }
     }
 
     /// Fetches the Lease and clears it, whatever holder it names.
-    private func release() {
+    /// - Parameter isLate: Whether the renew deadline has passed.
+    private func release(isLate: Bool) {
         let (wasOwn, startedAt) = (observed.version, world.now)
         request("GET \(Self.path)") { [unowned self] response in
             // Otherwise the claim keeps the lease until its deadline, and its holder may take it back.
-            let isImmediate = !plan.hasProxies && observed.version == wasOwn
+            let isImmediate = !plan.hasProxies && observed.version == wasOwn && !isLate
             let finish = { [unowned self] (response: HTTPMessage?) in
                 if !isImmediate || response?.status != 200 || !isCalm(since: startedAt) {
                     block(for: lifetime + retryPeriod * 22 / 10)

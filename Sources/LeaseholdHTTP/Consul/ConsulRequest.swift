@@ -13,10 +13,14 @@ package enum ConsulRequest: Sendable {
     case readKeys(KeyQuery)
     case writeKey(KeyWrite)
 
+    /// The name of the only datacenter, which is Consul's default.
+    private static let datacenter = "dc1"
+
     /// Reads a request. Unknown parameters are ignored, as Consul does.
     /// - Parameter caller: The address of the caller, as the label of a session without a name.
     init(_ request: HTTPRequest, caller: String) throws(HTTPError) {
         let query = try HTTPQuery(request)
+        try Self.refuseOtherKeySpaces(request, query)
         let method = request.method == .head ? .get : request.method
         let keys = "/v1/kv/"
         if request.pathBytes.hasPrefix(text: keys) {
@@ -46,6 +50,26 @@ package enum ConsulRequest: Sendable {
         guard method == allowed else { throw .methodNotAllowed("this path", allowing: [allowed]) }
     }
 
+    /// Refuses what selects separate keys in Consul. Here, clients that expect to be apart would share their keys.
+    private static func refuseOtherKeySpaces(_ request: HTTPRequest, _ query: HTTPQuery) throws(HTTPError) {
+        func values(of names: String...) -> [String] {
+            query.pairs.filter { names.contains($0.name) && !$0.value.isEmpty }.map(\.value)
+        }
+        guard values(of: "dc", "datacenter").allSatisfy({ $0 == datacenter }) else {
+            throw .usage(
+                "this server has only the datacenter \(datacenter), so other datacenters would share its keys: remove "
+                    + "the datacenter from the client's settings, and use a key prefix instead")
+        }
+        for (kind, parameter) in [("namespace", "ns"), ("partition", "partition")] {
+            let field = request.value(of: "x-consul-" + kind) ?? ""
+            guard values(of: parameter).isEmpty, field.isEmpty else {
+                throw .usage(
+                    "this server has no \(kind)s, so all \(kind)s would share their keys: remove the \(kind) from the "
+                        + "client's settings, and use a key prefix instead")
+            }
+        }
+    }
+
     /// Whether a request asks for ``document(_:)`` or ``leader``.
     static func isAboutAgent(_ request: HTTPRequest) -> Bool {
         ["/v1/agent/self", "/v1/status/leader"].contains { request.pathBytes.equals(text: $0) }
@@ -56,9 +80,10 @@ package enum ConsulRequest: Sendable {
         let name = JSON.string(ConsulSession.nodeName)
         let member = JSON.object([
             ("Name", name), ("Addr", .string("127.0.0.1")), ("Port", .number(0)),
-            ("Tags", .object([("dc", .string("dc1"))])), ("Status", .number(1)),
+            ("Tags", .object([("dc", .string(datacenter))])), ("Status", .number(1)),
         ])
-        return .object([("Config", .object([("NodeName", name), ("Datacenter", .string("dc1"))])), ("Member", member)])
+        let configuration = JSON.object([("NodeName", name), ("Datacenter", .string(datacenter))])
+        return .object([("Config", configuration), ("Member", member)])
     }
 }
 

@@ -35,7 +35,7 @@ package struct ConsulSession: Sendable {
         return 2
     }
 
-    /// The TTL of the claim. Nil for a session without a TTL, which gets the longest that the cluster allows.
+    /// The TTL of the claim. Nil for a session without a TTL, which only version 0.1.0 has created.
     var lifetime: Nanoseconds? { parseGoDuration(ttlText).flatMap { $0 > .zero ? $0 * Self.lifetimeFactor : nil } }
 
     /// Reads the body of a request, or the value of a claim. Keys may have any case.

@@ -11,8 +11,6 @@ struct ConsulSessionCall: HTTPCall {
     private var sessions: [JSON] = []
     private var metadata: ReadMetadata?
     private var created: ClaimReference?
-    /// The acquires for a new session.
-    private var attempts = 0
 
     /// The most sessions in a list, so that the response stays below the limit of a connection.
     private static let maxListed = 10_000
@@ -39,7 +37,7 @@ struct ConsulSessionCall: HTTPCall {
 
     private mutating func begin(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) {
         switch action {
-        case .create(let session): try create(session, ttl: session.lifetime ?? core.limits.longestTTL, &core, now)
+        case .create(let session): try create(session, &core, now)
         case .renew(let id), .destroy(let id), .info(let id):
             try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
                 try core.get(name: ConsulSession.leaseName(of: id), timeout: timeout, now: now)
@@ -49,11 +47,16 @@ struct ConsulSessionCall: HTTPCall {
     }
 
     private mutating func create(
-        _ session: ConsulSession, ttl: Nanoseconds, _ core: inout ClientCore, _ now: MonotonicTime
+        _ session: ConsulSession, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) {
+        // Its client would never renew it, and would work on when the claim has expired.
+        guard let ttl = session.lifetime else {
+            throw .usage(
+                "a session needs a TTL, because this server runs no health checks and every lock expires: set TTL, "
+                    + "such as \"15s\", and renew the session")
+        }
         let acquire = Acquire(
             name: ConsulSession.leaseName(of: newID), holder: session.label, ttl: ttl, value: session.value)
-        attempts += 1
         try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
             try core.acquire(acquire, isManaged: false, timeout: timeout, now: now)
         }
@@ -69,12 +72,7 @@ struct ConsulSessionCall: HTTPCall {
         _ result: RequestResult, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
         if result.refusal == .claimUnknown { throw .foreignSession }
-        if case .create(let session) = action, case .ttlOutOfRange(let minimum, let maximum) = result.refusal {
-            // An operator has lowered the maximum since this client connected.
-            if session.lifetime == nil, attempts == 1 {
-                try create(session, ttl: maximum, &core, now)
-                return nil
-            }
+        if case .create = action, case .ttlOutOfRange(let minimum, let maximum) = result.refusal {
             let (least, most) = (minimum / ConsulSession.lifetimeFactor, maximum / ConsulSession.lifetimeFactor)
             throw HTTPError(
                 .ttlOutOfRange,

@@ -8,7 +8,7 @@ internal import LeaseholdWire
 /// client-go fetches a Lease before it releases it. A deposed elector can therefore send its successor's version, and
 /// clear its successor's lease. Only the connection tells the two apart, and only if no proxy shares it.
 package struct HolderWrites: Sendable {
-    private var writes: [(claim: ClaimID, renewTime: MicroTime?)] = []
+    private var writes: [(claim: ClaimID, renewTime: MicroTime?, receivedAt: MonotonicTime)] = []
 
     /// An elector has few leases. The release of an older one only takes longer.
     private static let capacity = 64
@@ -16,14 +16,15 @@ package struct HolderWrites: Sendable {
     /// Creates the memory of a new connection.
     package init() {}
 
-    mutating func record(_ claim: ClaimID, renewTime: MicroTime?) {
+    mutating func record(_ claim: ClaimID, renewTime: MicroTime?, receivedAt: MonotonicTime) {
         writes.removeAll { $0.claim == claim }
-        writes.append((claim, renewTime))
+        writes.append((claim, renewTime, receivedAt))
         if writes.count > Self.capacity { writes.removeFirst() }
     }
 
-    func contains(_ claim: ClaimID, renewTime: MicroTime?) -> Bool {
-        writes.contains { $0.claim == claim && $0.renewTime == renewTime }
+    /// When a write has arrived. Nil if it is not the last one of its claim over this connection.
+    func arrival(of claim: ClaimID, renewTime: MicroTime?) -> MonotonicTime? {
+        writes.first { $0.claim == claim && $0.renewTime == renewTime }?.receivedAt
     }
 }
 
@@ -57,8 +58,6 @@ struct KubernetesWriteCall: HTTPCall {
 
     /// How often a write begins again, because the object or its claim has changed since the read.
     private static let maxAttempts = 8
-    /// The longest duration whose TTL a cluster can allow.
-    private static let maxSeconds = Int32(Limits.ttl.upperBound.milliseconds / 1_100)
 
     init(_ request: ObjectWrite, _ channel: CallChannel) { (self.request, self.channel) = (request, channel) }
 
@@ -93,18 +92,15 @@ struct KubernetesWriteCall: HTTPCall {
     private func renewalWithoutRead() -> (RecordWrite, LeaseObject)? {
         guard case .replace(let new) = request.change, !request.isDryRun, let last = channel.context.lastRenewal,
             new.resourceVersion == String(last.version), new.holder == last.holder, new.renewTime != last.renewTime,
-            let seconds = new.durationSeconds, var object = try? validated(new)
+            let duration = new.duration, var object = try? validated(new)
         else { return nil }
         (object.name, object.namespace, object.uid) = (name.name, name.namespace, last.uid)
         object.createdAt = last.createdAt
         let write = RecordWrite(
             name: name.leaseName, content: object.content(hasClaim: true), version: last.version,
-            claim: .renew(last.claim, ttl: Self.ttl(forSeconds: seconds)))
+            claim: .renew(last.claim, ttl: duration.ttl))
         return (write, object)
     }
-
-    /// A claim lasts a tenth longer than the duration of its lease.
-    private static func ttl(forSeconds seconds: Int32) -> Nanoseconds { .milliseconds(Int64(seconds) * 1_100) }
 
     private mutating func decide(
         _ page: RecordPage, _ core: inout ClientCore, _ now: MonotonicTime
@@ -151,9 +147,17 @@ struct KubernetesWriteCall: HTTPCall {
     /// The claim that holds the lease, if the connection shows that the caller is its holder.
     private func claimOfCaller(_ holder: RecordPage.Holder?, _ current: LeaseObject?) -> ClaimID? {
         guard let holder, let current, !current.holder.isEmpty,
-            channel.context.holderWrites?.contains(holder.claimID, renewTime: current.renewTime) == true
+            channel.context.holderWrites?.arrival(of: holder.claimID, renewTime: current.renewTime) != nil
         else { return nil }
         return holder.claimID
+    }
+
+    /// Whether the holder's last renewal is so recent that a release means that its work has stopped.
+    private func isReleaseTimely(_ claim: ClaimID, _ current: LeaseObject) -> Bool {
+        guard let duration = current.duration,
+            let renewedAt = channel.context.holderWrites?.arrival(of: claim, renewTime: current.renewTime)
+        else { return false }
+        return channel.context.receivedAt < renewedAt + duration.releaseLimit
     }
 
     /// Whether the request is a patch that would renew the lease of any holder, and report success to any sender.
@@ -203,8 +207,8 @@ struct KubernetesWriteCall: HTTPCall {
             throw .invalid(
                 "spec.strategy and spec.preferredHolder need LeaseCandidate, which this server does not have")
         }
-        guard (1...Self.maxSeconds).contains(object.durationSeconds ?? 1) else {
-            throw .invalid("spec.leaseDurationSeconds must be from 1 to \(Self.maxSeconds)")
+        if let duration = object.duration, !Limits.ttl.contains(duration.ttl) {
+            throw LeaseDuration.outOfRange(minimumTTL: Limits.ttl.lowerBound, maximumTTL: Limits.ttl.upperBound)
         }
         guard object.transitions ?? 0 >= 0 else { throw .invalid("spec.leaseTransitions must not be negative") }
         try object.validateLabelsAndAnnotations()
@@ -218,28 +222,26 @@ struct KubernetesWriteCall: HTTPCall {
         ownClaim: ClaimID?
     ) throws(HTTPError) -> RecordWrite.ClaimAction {
         if object.holder.isEmpty {
-            if let ownClaim, object.durationSeconds == 1 { return .release(ownClaim) }
+            if let ownClaim, object.durationSeconds == 1, isReleaseTimely(ownClaim, old) { return .release(ownClaim) }
             return isNamed ? .vacate : .none
         }
         if let holder, !holder.label.utf8.elementsEqual(object.holder.utf8) {
             throw .conflict(name, "\(holder.label) holds it until its lease duration has passed")
         }
-        guard let seconds = object.durationSeconds else {
+        guard let ttl = object.duration?.ttl else {
             if holder == nil { return isNamed ? .vacate : .none }
             guard isNamed else { throw .conflict(name, "its holder needs spec.leaseDurationSeconds to take it back") }
             return .none
         }
-        let ttl = Self.ttl(forSeconds: seconds)
         return holder.map { .renew($0.claimID, ttl: ttl) } ?? .acquire(holder: object.holder, ttl: ttl)
     }
 
     // MARK: Writing
 
-    /// When it is too late to report the success of a write. client-go counts its lease from the reply, and the claim
-    /// lasts only a tenth longer than the duration.
+    /// When it is too late to report the success of a write. client-go counts its lease from the reply.
     private func replyDeadline(of write: RecordWrite, _ object: LeaseObject) -> MonotonicTime {
-        guard write.claim.extendsClaim, let seconds = object.durationSeconds else { return .never }
-        return channel.context.receivedAt + .milliseconds(Int64(seconds) * 100)
+        guard write.claim.extendsClaim, let duration = object.duration else { return .never }
+        return channel.context.receivedAt + duration.replyLimit
     }
 
     /// Without `Retry-After`, so that the client reads the object before it writes again.
@@ -273,6 +275,8 @@ struct KubernetesWriteCall: HTTPCall {
         case .versionMismatch, .ended(.expired), .ended(.released): return try read(&core, now)
         case .held, .ended, .claimUnknown:
             throw .conflict(name, "its holder has been revoked, or belongs to another client; try again later")
+        case .ttlOutOfRange(let minimum, let maximum):
+            throw LeaseDuration.outOfRange(minimumTTL: minimum, maximumTTL: maximum)
         default: break
         }
         guard now < replyDeadline(of: write, object) else { throw tooLate }
@@ -285,7 +289,8 @@ struct KubernetesWriteCall: HTTPCall {
         if write.claim.extendsClaim {
             guard case .holding(let token, _) = status else { throw .conflict(name, "the lease was lost meanwhile") }
             object.token = token
-            channel.context.holderWrites?.record(claim, renewTime: object.renewTime)
+            let receivedAt = channel.context.receivedAt
+            channel.context.holderWrites?.record(claim, renewTime: object.renewTime, receivedAt: receivedAt)
             channel.context.lastRenewal = LastRenewal(object, version: version, claim: claim)
         }
         return .respond(response(to: write, object))

@@ -77,6 +77,8 @@ package struct LeaseObject: Hashable, Sendable {
     /// The holder's identity, or an empty string.
     var holder: String { holderIdentity ?? "" }
 
+    var duration: LeaseDuration? { durationSeconds.map(LeaseDuration.init) }
+
     /// The value of a label.
     /// - Complexity: O(log n).
     func label(_ key: String) -> String? {

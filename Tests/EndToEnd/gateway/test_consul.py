@@ -29,14 +29,14 @@ def test_agent_has_a_name_and_a_leader(agent):
 
 
 def test_session_id_is_a_uuid(agent):
-    plain = agent.ask("PUT", "session/create")["ID"]
+    plain = agent.session()
     assert str(uuid.UUID(plain)) == plain, "form of a session ID"
 
 
 @pytest.mark.parametrize(
     "fields, expected",
     [
-        pytest.param({}, ["", "", 15 * 10**9, "release"], id="defaults"),
+        pytest.param({"TTL": "10m"}, ["", "10m", 15 * 10**9, "release"], id="defaults"),
         pytest.param(
             {"name": "worker", "ttl": "1m30s", "LOCKDELAY": "0s", "behavior": "delete", "checks": ["serfHealth"]},
             ["worker", "1m30s", 0, "delete"],
@@ -45,7 +45,7 @@ def test_session_id_is_a_uuid(agent):
     ],
 )
 def test_session_has_its_settings(agent, fields, expected):
-    session = agent.ask("PUT", "session/create", json.dumps(fields) if fields else None)["ID"]
+    session = agent.ask("PUT", "session/create", json.dumps(fields))["ID"]
     agent.index = None
     (entry,) = agent.ask("GET", f"session/info/{session}")
     assert agent.index, "the response to a read has no X-Consul-Index"
@@ -63,8 +63,9 @@ def remaining_ms(caller, session):
     return caller.get(f"{API}lease/consul-session/{session}")["holders"][0]["remaining_ms"]
 
 
-def test_session_without_a_ttl_lasts_a_day(agent, caller):
-    assert round(remaining_ms(caller, agent.session()) / 3_600_000) == 24, "hours of a session without a TTL"
+@pytest.mark.parametrize("body", [None, '{"Name": "worker"}', '{"TTL": "0s"}'])
+def test_session_without_a_ttl_is_refused(agent, body):
+    assert b"needs a TTL" in agent.ask("PUT", "session/create", body, 400)
 
 
 @pytest.mark.parametrize("ttl, seconds", [("1m30s", 90), ("12h", 43_200)])
@@ -86,16 +87,43 @@ def test_destruction_ends_a_session_and_can_be_repeated(agent, fields):
     [
         '{"TTL": "soon"}',
         '{"TTL": "12h1s"}',
-        '{"Behavior": "keep"}',
-        '{"LockDelay": "-1s"}',
+        '{"TTL": "1m", "Behavior": "keep"}',
+        '{"TTL": "1m", "LockDelay": "-1s"}',
         "[]",
-        '{"Checks": ["serfHealth", "service:a"]}',
-        '{"NodeChecks": ["disk"]}',
-        '{"ServiceChecks": [{"ID": "a"}]}',
+        '{"TTL": "1m", "Checks": ["serfHealth", "service:a"]}',
+        '{"TTL": "1m", "NodeChecks": ["disk"]}',
+        '{"TTL": "1m", "ServiceChecks": [{"ID": "a"}]}',
     ],
 )
 def test_invalid_session_is_refused(agent, body):
     agent.ask("PUT", "session/create", body, 400)
+
+
+@pytest.mark.parametrize(
+    "query, fields, cause",
+    [
+        ("dc=east", {}, b"only the datacenter dc1"),
+        ("dc=dc1&dc=east", {}, b"only the datacenter dc1"),
+        ("datacenter=east", {}, b"only the datacenter dc1"),
+        ("ns=team", {}, b"no namespaces"),
+        ("", {"X-Consul-Namespace": "team"}, b"no namespaces"),
+        ("partition=team", {}, b"no partitions"),
+        ("", {"X-Consul-Partition": "team"}, b"no partitions"),
+    ],
+)
+def test_request_for_a_separate_key_space_is_refused(agent, address, name, query, fields, cause):
+    agent.put(name, value=b"own")
+    other = Agent(address)
+    other.fields = fields
+    for method, path in (("PUT", f"kv/{name}"), ("GET", f"kv/{name}"), ("DELETE", f"kv/{name}"), ("PUT", "session/create")):
+        assert cause in other.ask(method, f"{path}?{query}", '{"TTL": "1m"}', 400), f"cause for {method} {path}"
+    assert agent.ask("GET", f"kv/{name}?raw") == b"own"
+
+
+@pytest.mark.parametrize("query", ["dc=dc1", "dc=&ns=&partition="])
+def test_own_datacenter_and_empty_parameters_are_accepted(agent, name, query):
+    agent.put(f"{name}?{query}", value=b"own")
+    assert agent.ask("GET", f"kv/{name}?raw") == b"own"
 
 
 def test_wrong_method_and_unknown_route_are_refused(agent):
@@ -299,7 +327,7 @@ def agent_of(cluster, identity):
 def test_session_needs_a_credential_with_the_right_to_sessions(secure):
     address = secure.nodes[1].http_address
     for agent in (Agent(address, secure.trust), Agent(address, secure.trust, WRONG), agent_of(secure, "client/web")):
-        agent.ask("PUT", "session/create", status=403)
+        agent.ask("PUT", "session/create", '{"TTL": "1m"}', 403)
 
 
 def test_key_needs_a_right_of_its_own(secure):

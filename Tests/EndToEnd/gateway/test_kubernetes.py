@@ -91,11 +91,22 @@ def test_minimum_ttl_applies_to_acquires_and_renewals_but_not_to_releases(stage)
     caller = LeaseCaller(cluster.nodes[1].http_address)
     held = caller.create(new_lease("minimum", "a"))
     # A write gets 504 after a tenth of its duration, so even the duration that is too short must be long.
-    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "ttl-minimum", "2m")
+    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "ttl-minimum", "3m")
     caller.create(new_lease("invalid", "a", 100), 422, "Invalid")
     caller.call("GET", "/invalid", status=404, reason="NotFound")
     caller.replace(renewed(held, leaseDurationSeconds=100), 422, "Invalid")
     caller.replace(released(held))
+
+
+def test_duration_whose_ttl_exceeds_the_maximum_is_refused(stage):
+    cluster = start_http(stage)
+    caller = LeaseCaller(cluster.nodes[1].http_address)
+    caller.create(new_lease("day", "a", 54_000))
+    assert "from 1 to 54000" in caller.create(new_lease("longer", "a", 54_001), 422, "Invalid")["message"]
+    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "ttl-maximum", "16m")
+    held = caller.create(new_lease("lowered", "a", 600))
+    assert "from 1 to 600" in caller.create(new_lease("longer", "a", 601), 422, "Invalid")["message"]
+    assert "from 1 to 600" in caller.replace(renewed(held, leaseDurationSeconds=601), 422, "Invalid")["message"]
 
 
 def test_dry_runs_change_nothing(address, admin):

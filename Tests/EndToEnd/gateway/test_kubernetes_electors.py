@@ -12,17 +12,19 @@ import time
 
 import pytest
 
-from harness import processes
+from harness import network, processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.electors import SOURCES, build_go_elector
-from harness.gateway import start_gateway
+from harness.gateway import start_gateway, start_http
 from harness.kubernetes import LeaseCaller, token_of, version_of, write_kubeconfig
 from harness.packages import BUILD, install, installed
 from harness.timing import say, wait_for
 
 #: In seconds. The Python package accepts no shorter retry period.
 DURATION, RENEW_DEADLINE, RETRY_PERIOD = 5, 3, 1
+#: The same times in client-go's example.
+USUAL_TIMES = 15, 10, 2
 #: Seconds between kills of the Leasehold leader.
 KILL_INTERVAL = 3
 #: How tenures end. The electors of Python and Java do not release their leases, so SIGTERM ends them like SIGKILL.
@@ -45,14 +47,11 @@ def build_java_elector():
 class Elector:
     """A process that leads at most once. Its times are those of the wall clock."""
 
-    def __init__(self, group, identity):
+    def __init__(self, group, identity, times=(DURATION, RENEW_DEADLINE, RETRY_PERIOD)):
         self.identity, self.output, self.killed_at = identity, f"{group.directory}/{identity}.events", None
         with open(self.output, "wb") as output, open(f"{group.directory}/{group.name}.log", "ab") as log:
             self.process = processes.start(
-                [*group.command, group.name, identity, *map(str, (DURATION, RENEW_DEADLINE, RETRY_PERIOD))],
-                stdout=output,
-                stderr=log,
-                env=group.environment,
+                [*group.command, group.name, identity, *map(str, times)], stdout=output, stderr=log, env=group.environment
             )
 
     def time_of(self, event):
@@ -126,7 +125,7 @@ class Group:
         delays = {}
         for ending, elector, began in self.endings:
             ended = leaders[leaders.index(elector) + 1].time_of("started")
-            limit = DURATION + 5 * RETRY_PERIOD + sum(began <= kill <= ended for kill in kills)
+            limit = 1.6 * DURATION + 5 * RETRY_PERIOD + sum(began <= kill <= ended for kill in kills)
             assert ended - began <= limit, (
                 f"{self.name} had a new leader {ended - began:.1f} s after {ending}; the limit is {limit} s"
             )
@@ -141,12 +140,46 @@ class Group:
         )
 
 
+@pytest.fixture(scope="module")
+def go_elector():
+    """Its download must happen outside a network namespace."""
+    return build_go_elector()
+
+
 @pytest.mark.timeout(1500)
 @pytest.mark.nightly
 @pytest.mark.alone
-def test_electors_never_lead_together(stage):
+def test_partitioned_elector_with_release_on_cancel_stops_before_its_successor_starts(go_elector, namespace, stage):
+    def start_elector(identity, address):
+        group = Group(stage, "partitioned", [go_elector, write_kubeconfig(stage, f"http://{address}")])
+        return Elector(group, identity, USUAL_TIMES)
+
+    cluster = start_http(stage)
+    near, far = cluster.nodes[1].http_address, start_gateway(stage, cluster)[0]
+    old = start_elector("old", far)
+    wait_for(lambda: old.time_of("started"), 30, "the first leader")
+    new = start_elector("new", near)
+    wait_for(lambda: new.time_of("ready"), 30, "the standby")
+    caller = LeaseCaller(near)
+    version = version_of(caller.read("partitioned"))
+    wait_for(lambda: version_of(caller.read("partitioned")) > version, 30, "a renewal")
+
+    rule = f"type filter hook input priority 0; tcp dport {far.split(':')[1]} drop;"
+    network.configure("nft", f"table ip faults {{ chain input {{ {rule} }}; }}")
+    cut_at = time.time()
+    stopped = wait_for(lambda: old.time_of("stopped"), 60, "the end of the old leader", 0.2) - cut_at
+    started = wait_for(lambda: new.time_of("started"), 60, "the successor", 0.2) - cut_at
+    say(f"after the partition, the old leader stopped in {stopped:.1f} s, and its successor started in {started:.1f} s")
+    assert stopped > USUAL_TIMES[0], "the old leader has not tried to release"
+    assert stopped < started, "both have led at once"
+
+
+@pytest.mark.timeout(1500)
+@pytest.mark.nightly
+@pytest.mark.alone
+def test_electors_never_lead_together(go_elector, stage):
     """The electors and the Leasehold leader are killed meanwhile."""
-    program, modules = build_go_elector(), installed("kubernetes-python")
+    modules = installed("kubernetes-python")
     java = build_java_elector()
     cluster = Cluster(stage, "electors")
     cluster.start()
@@ -154,7 +187,7 @@ def test_electors_never_lead_together(stage):
     address, _ = start_gateway(stage, cluster, "--http-direct")
     kubeconfig, admin = write_kubeconfig(stage, f"http://{address}"), CommandLine(stage.binary, cluster.endpoints)
     groups = [
-        Group(stage, "client-go", [program, kubeconfig]),
+        Group(stage, "client-go", [go_elector, kubeconfig]),
         Group(stage, "python", [sys.executable, SOURCES / "elector.py", kubeconfig], PYTHONPATH=str(modules)),
         Group(stage, "java", [*java, kubeconfig]),
     ]

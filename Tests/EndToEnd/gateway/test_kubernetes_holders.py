@@ -10,7 +10,7 @@ from harness.kubernetes import LONG, MERGE, TOKEN, LeaseCaller, holders, new_lea
 from harness.timing import boot_time, wait_for
 
 #: The duration, in seconds, of Leases whose deadline a test waits for.
-SHORT = 5
+SHORT = 4
 LOSSES = ["expire", "vacate", "delete", "revoke"]
 
 
@@ -50,7 +50,7 @@ def test_created_lease_has_the_metadata_and_time_format_of_kubernetes(own, name)
 def test_lease_is_a_native_lease_with_the_same_holder_and_token(admin, name, lease):
     [holder] = holders(admin, name)
     assert (holder["holder"], int(holder["token"])) == ("a", token_of(lease)), "native holder and token"
-    assert LONG * 1000 < holder["remaining_ms"] <= LONG * 1100, f"the TTL is not 1.1 lease durations: {holder}"
+    assert LONG * 1500 < holder["remaining_ms"] <= LONG * 1600, f"the TTL is not 1.6 lease durations: {holder}"
 
 
 def test_second_holder_is_refused(own, name, lease):
@@ -65,7 +65,7 @@ def test_renewal_cannot_forge_the_token_or_the_uid(own, lease):
 
 def test_renewal_can_extend_the_duration(own, admin, name, lease):
     own.replace(renewed(lease, leaseDurationSeconds=2 * LONG))
-    assert holders(admin, name)[0]["remaining_ms"] > 2 * LONG * 1000, "a renewal has not changed the TTL"
+    assert holders(admin, name)[0]["remaining_ms"] > 2 * LONG * 1500, "a renewal has not changed the TTL"
 
 
 def test_renewal_makes_the_earlier_version_stale(own, lease):
@@ -189,7 +189,7 @@ def test_late_reply_does_not_report_success(cluster):
 def create_short(caller, prefix):
     """Returns the name of a new short Lease, the Lease, and the earliest time at which it can end."""
     for attempt in range(20):
-        name, deadline = f"{prefix}-{attempt}", boot_time() + SHORT * 1.1
+        name, deadline = f"{prefix}-{attempt}", boot_time() + SHORT * 1.6
         status, lease = caller.ask("POST", caller.leases, new_lease(name, "a", SHORT))
         # 504 is the right answer if a busy machine needs a tenth of the duration for the write.
         if status != 504:

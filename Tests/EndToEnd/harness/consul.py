@@ -31,7 +31,8 @@ class Agent:
         return self.send(method, path, body).receive(status, f"{method} {path}")
 
     def session(self, **fields):
-        return self.ask("PUT", "session/create", json.dumps(fields))["ID"]
+        """Creates a session. By default, it outlasts the test."""
+        return self.ask("PUT", "session/create", json.dumps({"TTL": "1h"} | fields))["ID"]
 
     def entry(self, key):
         return self.ask("GET", f"kv/{key}")[0]

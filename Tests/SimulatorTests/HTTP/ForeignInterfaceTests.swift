@@ -55,6 +55,20 @@ final class ForeignInterfaceTests: XCTestCase {
         XCTAssertEqual(patch(3, by: 0), 409)
     }
 
+    /// client-go sends a late release while it still works.
+    func testReleaseIsImmediateOnlyWithinHalfOfTheDuration() {
+        let cases: [(milliseconds: Int64, status: Int)] = [(800, 200), (1_100, 409)]
+        forEachCase(cases) { milliseconds, status in
+            let scene = GatewayScene(isDirect: true)
+            let version = Self.version(of: scene.call("POST \(Self.leases)", Self.lease("one", seconds: 2)))
+            scene.world.run(for: .milliseconds(milliseconds))
+            let released = scene.call("PUT \(Self.leases)/a", Self.lease("", seconds: 1, version: version))
+            XCTAssertEqual(released.status, 200)
+            let next = Self.lease("two", version: Self.version(of: released))
+            XCTAssertEqual(scene.call("PUT \(Self.leases)/a", next).status, status)
+        }
+    }
+
     // MARK: Consul
 
     func testSessionLastsTwiceItsTTL() {
@@ -69,9 +83,11 @@ final class ForeignInterfaceTests: XCTestCase {
     func testSessionsThatCannotKeepTheirPromiseAreRefused() {
         let scene = GatewayScene()
         let expected = [
-            (#"{"TTL": "12h"}"#, 200), (#"{"TTL": "12h1s"}"#, 400), ("", 200), (#"{"Checks": ["serfHealth"]}"#, 200),
-            (#"{"Checks": ["serfHealth", "a"]}"#, 400), (#"{"nodechecks": ["a"]}"#, 400), (#"{"Checks": "a"}"#, 400),
-            (#"{"ServiceChecks": [{"ID": "a"}]}"#, 400), (#"{"ServiceChecks": null, "Checks": []}"#, 200),
+            (#"{"TTL": "12h"}"#, 200), (#"{"TTL": "12h1s"}"#, 400), ("", 400), (#"{"TTL": "0s"}"#, 400),
+            (#"{"TTL": "1s", "Checks": ["serfHealth"]}"#, 200), (#"{"TTL": "1s", "Checks": "a"}"#, 400),
+            (#"{"TTL": "1s", "Checks": ["serfHealth", "a"]}"#, 400), (#"{"TTL": "1s", "nodechecks": ["a"]}"#, 400),
+            (#"{"TTL": "1s", "ServiceChecks": [{"ID": "a"}]}"#, 400),
+            (#"{"TTL": "1s", "ServiceChecks": null, "Checks": []}"#, 200),
         ]
         for (body, status) in expected {
             XCTAssertEqual(scene.call("PUT /v1/session/create", body).status, status, "\(body)")

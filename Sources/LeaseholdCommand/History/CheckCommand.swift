@@ -23,7 +23,7 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            token=$(leasehold acquire jobs/backup -o json | sed 's/.*"token": "//; s/".*//')
+            token=$(leasehold acquire jobs/backup --ttl 60s -o json | sed 's/.*"token": "//; s/".*//')
             leasehold check jobs/backup --token $token
             """
     ) { (arguments) throws(CommandError) -> Int32 in

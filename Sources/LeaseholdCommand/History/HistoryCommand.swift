@@ -18,7 +18,7 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            claim=$(leasehold acquire jobs/yearly -o json | sed 's/.*"claim": "//; s/".*//')
+            claim=$(leasehold acquire jobs/yearly --ttl 60s -o json | sed 's/.*"claim": "//; s/".*//')
             leasehold release jobs/yearly --claim $claim
             leasehold history jobs/yearly
             """

@@ -11,7 +11,7 @@ extension Subcommand {
         name: "acquire",
         parameters: [.required("NAME")],
         flags: [
-            .value("ttl", "TIME", "how long the lease lives without renewal (default 15s)"),
+            .value("ttl", "TIME", "how long the lease lives without renewal (required)"),
             .value("holder", "LABEL", "a label of the holder, for people (default HOST:PID)"),
             .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
             .value("wait", "TIME", "how long to wait in the queue, or forever (default 0s)"),
@@ -20,9 +20,11 @@ extension Subcommand {
         summary: "Acquire a lease, or wait in the queue for it.",
         details: """
             The lease is held until it is released or its TTL has passed; nothing renews it after this command has
-            ended. Each new tenure has a higher fencing token. Pass the token to the resource that the lease protects,
-            and let the resource refuse lower ones. Exit 75 if another client holds the lease, after the wait if there
-            is one. If no answer comes, the acquire is cancelled, and the command exits with 76.
+            ended. To hold a lease for as long as a command works, use leasehold run.
+
+            Each new tenure has a higher fencing token. Pass the token to the resource that the lease protects, and let
+            the resource refuse lower ones. Exit 75 if another client holds the lease, after the wait if there is one.
+            If no answer comes, the acquire is cancelled, and the command exits with 76.
 
             Waiting clients get the lease in the order of their requests, and keep their position during failovers. Time
             in the queue does not count for --timeout. On a terminal, the command shows the queue position and the claim
@@ -33,9 +35,9 @@ extension Subcommand {
             never beside a writer. If clients give different capacities, the smallest one among the holders applies.
             Members of a service have the capacity unlimited, and cannot use the same name as other claims.
 
-              leasehold acquire jobs/nightly --wait 30s
-              leasehold acquire databases/orders --capacity 5 --wait forever
-              leasehold acquire catalog --shared --wait forever
+              leasehold acquire jobs/nightly --ttl 10m --wait 30s
+              leasehold acquire databases/orders --ttl 10m --capacity 5 --wait forever
+              leasehold acquire catalog --ttl 10m --shared --wait forever
               leasehold acquire disks/7 --ttl 10s --lock-delay 20s
 
             With --budget-of, the lease is the permission to take one member of a service down. It is granted only while
@@ -45,15 +47,21 @@ extension Subcommand {
             member. So does a member that died, until another one replaces it. Percentages refer to the expected number
             of members and are rounded down: 25% of three members is 0.
 
-              leasehold acquire drains/host-7 --budget-of services/api --max-unavailable 1 --wait forever
+              leasehold acquire drains/host-7 --ttl 1h --budget-of services/api --max-unavailable 1 --wait forever
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/nightly --ttl 60s"
     ) { (arguments) throws(CommandError) -> Int32 in
+        guard let ttl = try arguments.duration("ttl") else {
+            throw CommandError(
+                .usage,
+                "--ttl is missing; nothing renews this lease, so give a TTL that outlasts the work, or let run renew it: "
+                    + "leasehold run \(shellQuoted(arguments.positionals[0])) -- COMMAND")
+        }
         var wanted = Acquire(
             name: arguments.positionals[0],
             holder: arguments.text("holder") ?? "\(CurrentProcess.hostName):\(CurrentProcess.id)",
-            ttl: try arguments.duration("ttl") ?? .seconds(15), value: arguments.bytes("value") ?? [],
+            ttl: ttl, value: arguments.bytes("value") ?? [],
             capacity: try arguments.capacity(), wait: try arguments.wait(),
             lockDelay: try arguments.lockDelay(),
             budget: try arguments.budget(forLease: arguments.positionals[0]))

@@ -16,7 +16,7 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            claim=$(leasehold acquire jobs/daily -o json | sed 's/.*"claim": "//; s/".*//')
+            claim=$(leasehold acquire jobs/daily --ttl 60s -o json | sed 's/.*"claim": "//; s/".*//')
             leasehold release jobs/daily --claim $claim
             """,
         synonyms: ["unlock"]

@@ -19,7 +19,7 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            claim=$(leasehold acquire jobs/hourly -o json | sed 's/.*"claim": "//; s/".*//')
+            claim=$(leasehold acquire jobs/hourly --ttl 60s -o json | sed 's/.*"claim": "//; s/".*//')
             leasehold renew jobs/hourly --claim $claim
             """
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -13,7 +13,7 @@ extension Subcommand {
         details: "The token and the remaining time stay the same.",
         prerequisite: "while leasehold dev runs",
         example: """
-            claim=$(leasehold acquire jobs/weekly -o json | sed 's/.*"claim": "//; s/".*//')
+            claim=$(leasehold acquire jobs/weekly --ttl 60s -o json | sed 's/.*"claim": "//; s/".*//')
             leasehold update jobs/weekly --claim $claim --value 10.0.0.7:8080
             """
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -16,7 +16,7 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold acquire services/web --capacity unlimited --value 10.0.0.7:80
+            leasehold acquire services/web --ttl 60s --capacity unlimited --value 10.0.0.7:80
             leasehold service members services/web
             """
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -49,7 +49,7 @@ def test_default_flags_serve_both_families(stage, lan, network):
     for number, machine in machines.items():
         wait_for(lambda: succeeds("node", "health", f"n{number}.example", "--ready"), 30, "a ready node", 0.2)
         wait_for(lambda: succeeds("node", "health", machine=machine), 30, "the probe at 127.0.0.1", 0.2)
-    assert succeeds("acquire", "a")
+    assert succeeds("acquire", "a", "--ttl", "15s")
     wait_for(lambda: succeeds("status", "--check"), 30, "a good status", 0.2)
 
 

@@ -151,7 +151,7 @@ def test_temporary_clusters_are_separate_and_leave_nothing(stage):
     for process in clusters:
         ready = json.loads(process.stdout.readline())
         assert list(ready) == ["endpoints", "pids"]
-        _, output, _ = processes.run([stage.binary, "acquire", "a", "--endpoints", ready["endpoints"], "-o", "json"], 20)
+        _, output, _ = CommandLine(stage.binary, ready["endpoints"]).run("acquire", "a", "-o", "json")
         assert int(json.loads(output)["token"]) > 10**15, "the first token"
         os.kill(ready["pids"][0], signal.SIGSTOP)
     assert 0 < sum(file.stat().st_size for file in temporary_files(stage)) / len(clusters) < 2e6, "bytes of a cluster"

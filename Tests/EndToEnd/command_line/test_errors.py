@@ -33,6 +33,13 @@ def test_mistyped_flag_gets_a_suggestion(line):
     assert "--ttl" in error, f"no suggestion for a mistyped flag: {error!r}"
 
 
+def test_acquire_without_a_ttl_is_refused_and_points_to_run(line):
+    status, _, error = in_shell(line, "acquire no/ttl", "")
+    assert status == 64
+    assert "--ttl is missing" in error and "leasehold run no/ttl -- COMMAND" in error
+    assert line.value(None, "get", "no/ttl")["holders"] == []
+
+
 def test_unknown_claim_is_refused(line):
     line.failure(79, "claim_unknown", "renew", "work/nightly", "--claim", "c999999999")
     line.failure(79, "claim_unknown", "release", "work/nightly", "--claim", "c999999999")

@@ -17,7 +17,7 @@ CASES = [
     ("get nothing --stale", 66, True),
     ("check held --token {held[token]}", 0, True),
     ("check lost --token {lost[token]}", 79, True),
-    ("acquire held", 75, False),
+    ("acquire held --ttl 15s", 75, False),
     ("renew lost --claim {lost[claim]}", 79, False),
     ("update lost --claim {lost[claim]} --value v", 79, False),
     ("transfer held --claim {held[claim]} --to {lost[claim]}", 79, False),

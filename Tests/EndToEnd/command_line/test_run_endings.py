@@ -103,7 +103,7 @@ def test_ctrl_c_during_the_command_stops_the_script(line, tmp_path, first_line):
     assert not line.value(None, "get", tmp_path.name)["holders"]
 
 
-@pytest.mark.parametrize("command", ["run {name} --wait forever -- true", "acquire {name} --wait forever"])
+@pytest.mark.parametrize("command", ["run {name} --wait forever -- true", "acquire {name} --ttl 15s --wait forever"])
 def test_ctrl_c_during_the_wait_stops_the_script(line, tmp_path, command):
     line.value(None, "acquire", tmp_path.name, "--ttl", "10m")
     script = Script(line, tmp_path, "{leasehold} " + command)

@@ -179,7 +179,7 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
         file.write("backup-every = 2s\naudit = /var/log/leasehold/audit.jsonl\n")
     machines[0].shell("systemctl restart leasehold")
     wait_until_ready(machines[0])
-    operator.shell("leasehold acquire audited")
+    operator.shell("leasehold acquire audited --ttl 15s")
     wait_for(lambda: "audited" in machines[0].path("/var/log/leasehold/audit.jsonl").read_text(), 60, "the audit line")
     # A child process saves the backup, so the confinement must allow one.
     wait_for(lambda: any(machines[0].path("/var/backups/leasehold").glob("*.backup")), 120, "the first backup", 1)
@@ -233,7 +233,7 @@ def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
     assert wait_until_as_declared(operator)["cluster"] != old
     assert survivor.service("MainPID") == pid and survivor.path("/var/lib/leasehold/previous/identity").exists()
     operator.shell(block(RESTORE_PAGE, "end-quarantine --force"))
-    assert int(operator.json("acquire after")["token"]) > token
+    assert int(operator.json("acquire after --ttl 15s")["token"]) > token
 
 
 def test_running_service_notices_a_changed_list(machines):
@@ -315,7 +315,7 @@ def test_volume_snapshot_is_restored(machines, operator):
         machine.shell("systemctl start leasehold")
     assert wait_until_as_declared(operator)["cluster"] != old
     operator.shell(block(RESTORE_PAGE, "end-quarantine --force"))
-    assert int(operator.json("acquire after")["token"]) > token
+    assert int(operator.json("acquire after --ttl 15s")["token"]) > token
 
 
 def test_restore_blocks_identities(machines, operator):
@@ -433,4 +433,4 @@ def test_nodes_form_a_cluster_through_mapped_ports(prepared, operator, lan):
         machine.start(block(NETWORK_PAGE, ":17401").replace("--node-name a.example", f"--node-name {NAMES[machine.address]}"))
     assert init.wait(60) == 0
     assert wait_until_as_declared(operator)["nodes"][0]["peer_address"] == "a.example:17501"
-    operator.shell("leasehold acquire a; curl --fail --cacert certs/ca.crt https://a.example:17601/readyz")
+    operator.shell("leasehold acquire a --ttl 15s; curl --fail --cacert certs/ca.crt https://a.example:17601/readyz")

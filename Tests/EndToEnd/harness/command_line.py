@@ -88,7 +88,12 @@ class CommandLine:
         self.environment = dict(os.environ, LEASEHOLD_ENDPOINTS=endpoints, **environment)
 
     def run(self, *words, seconds=30):
-        """Runs a command. Returns its exit status, standard output and standard error."""
+        """Runs a command. Returns its exit status, standard output and standard error.
+
+        `acquire` requires a TTL, which most tests do not care about. It gets 15 s unless the test gives one.
+        """
+        if words[:1] == ("acquire",) and not any(str(word).startswith("--ttl") for word in words):
+            words = ("acquire", "--ttl", "15s", *words[1:])
         return processes.run([*self.prefix, self.binary, *words], seconds, env=self.environment)
 
     def value(self, keys, *words, seconds=30):

@@ -116,13 +116,13 @@ def test_removal_that_would_stop_the_cluster_is_refused(scene, faults, removed, 
     time.sleep(2 if "cut" in faults else 0)
     status, _, error = scene.run("node", "remove", scene.nodes[removed].id)
     assert status != 0 and reason in error and "--force" in error, error
-    assert scene.exit_status("acquire", "after") == 0
+    assert scene.exit_status("acquire", "after", "--ttl", "15s") == 0
 
 
 @pytest.mark.alone
 def test_backup_avoids_a_hung_disk_or_ends_at_its_timeout(stage, scene):
     scene.begin("hang:F")
-    assert scene.exit_status("acquire", "held") == 0
+    assert scene.exit_status("acquire", "held", "--ttl", "15s") == 0
     began = boot_time()
     status, _, error = scene.run("backup", "save", f"{stage.directory}/never", "--node", scene.nodes["F"].id, "--timeout", "3s")
     assert status != 0 and "no progress" in error and boot_time() - began < 6, error

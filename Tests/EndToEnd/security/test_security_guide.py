@@ -86,7 +86,7 @@ def test_guide_creates_certificates_with_openssl(stage):
     shell(stage, block(PAGE, "openssl req").replace("10.0.0.1", "127.0.0.1"))
     cluster = Cluster(stage, "own", nodes=1, identity=f"{stage.directory}/admin-ana", tls=f"{stage.directory}/node-{{host}}")
     cluster.start()
-    shell(stage, "leasehold acquire a --tls client-worker", LEASEHOLD_ENDPOINTS=cluster.endpoints)
+    shell(stage, "leasehold acquire a --ttl 15s --tls client-worker", LEASEHOLD_ENDPOINTS=cluster.endpoints)
 
 
 def test_guide_creates_certificates_for_names(stage):
@@ -127,7 +127,7 @@ def test_dev_with_tls_prints_commands_that_work(stage):
     shell(stage, "\n".join([f"cd {shlex.quote(os.getcwd())}", *commands]))
     output = shell(stage, f"{commands[0]}\nleasehold list", LEASEHOLD_ENDPOINTS=dev.endpoints)
     assert "jobs/nightly" in output and "jobs/http" in output, f"the commands have acquired only {output}"
-    script = "leasehold cert client dev-certs worker; leasehold acquire a --tls dev-certs/client-worker"
+    script = "leasehold cert client dev-certs worker; leasehold acquire a --ttl 15s --tls dev-certs/client-worker"
     shell(stage, script, LEASEHOLD_ENDPOINTS=dev.endpoints)
     CommandLine(stage.binary, dev.endpoints, LEASEHOLD_TLS="").failure(78, "tls_required", "list")
     dev.stop()

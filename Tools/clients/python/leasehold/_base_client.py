@@ -64,6 +64,7 @@ class BaseClient:
         """
         self._credentials = find_identity_files(tls, credential_file, self._variables())
         self._endpoints = find_endpoints(endpoints, self._credentials.tls_folder is not None, self._variables())
+        self._implicit_endpoints = self._variables().get("LEASEHOLD_ENDPOINTS", "") if endpoints is None else None
         self.request_timeout = check_seconds(request_timeout, "request_timeout")
         self._holder = holder and check_text(holder, "holder")
         self._sessions: dict[Runtime, Session] = {}
@@ -104,9 +105,10 @@ class BaseClient:
         shared: Holds the lease as a reader: beside other readers, but never beside a holder with capacity 1.
         lock_delay: How long the lease stays unavailable after a loss, in seconds.
         grace: How long the work may take to finish once `stopping` is set, in seconds. Then it is interrupted as at a
-            loss, and hangs unless it returns within 1 s. Without a grace, a task is cancelled at once, and the work
-            hangs after 10 s.
-        progress_timeout: The work also hangs if it calls neither `check` nor `save` for this many seconds.
+            loss, and is overdue unless it returns within 1 s. Without a grace, a task is cancelled at once, and the
+            work is overdue after 10 s. Overdue work sees a loss, but its lease is renewed until it returns.
+        progress_timeout: Lets the lease expire if the work calls neither `check` nor `save` for this many seconds, even
+            though it still runs. It also applies to overdue work, whose calls fail and do not count.
         on_loss: Called once at a loss, on another thread, for example `exit_process`. The default logs a warning if
             the work has not returned after 10 s.
         on_loss_after: Delays `on_loss` by this many seconds. It is then called only if the work has not returned.
@@ -197,7 +199,7 @@ class BaseClient:
     def _session(self) -> Session:
         runtime = current_runtime()
         return self._sessions.get(runtime) or self._sessions.setdefault(
-            runtime, Session(runtime, self._endpoints, self._credentials)
+            runtime, Session(runtime, self._endpoints, self._credentials, self._implicit_endpoints)
         )
 
     def _timeout(self, seconds: float | None = None) -> float:

@@ -39,8 +39,8 @@ class Client(BaseClient):
         """Stops everything that this client does in this process. A signal handler can call this.
 
         Waits and later calls fail with `stopped`. Watches and registrations end, and `stopping` is set for all work.
-        A lease is renewed, and can save its record, until its work returns or hangs. The call waits for that, except
-        for the work of its own thread, and then at most 1 s for the cluster.
+        The call waits until the work has returned or is overdue, except for the work of its own thread, and then at
+        most 1 s for the cluster. A lease is renewed until its work returns, even after this call has returned.
         """
         session, command = self._begin_close(None)
         session.clean_up(command)
@@ -117,7 +117,7 @@ class Client(BaseClient):
 
         once_per: Derives the occurrence from the calendar: "day", "week", "month", or seconds that divide a day.
         at: When the schedule fires: "22:00", "Sun 22:00" for a week, or "28 22:00" for a month. The occurrence is then
-            that of the latest firing, so a late retry does not make the next run skip.
+            that of the latest firing, so a late retry does not make the next run skip. A period above an hour needs it.
         once_for: Names the occurrence instead, such as "2026-Q4".
         zone: The time zone of your scheduler, such as "Europe/Berlin". `at` needs it. Without `at`, the default is UTC.
         max_attempts: After this many failed runs of the occurrence, the error is `attempts_exhausted`.

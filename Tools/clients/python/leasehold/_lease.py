@@ -163,12 +163,17 @@ class BaseLease:
         return self._tenure.record
 
     def check(self) -> None:
-        """Raises `LeaseLostError` if the lease is lost. Costs no request, and counts as progress."""
-        self._record_progress()
+        """Raises `LeaseLostError` if the lease is lost. Otherwise it counts as progress. Costs no request."""
         self._ensure_held()
+        self._record_progress()
 
     def _record_progress(self) -> None:
         self._hold.progress_at = _system.now()
+
+    def _record_progress_if_held(self) -> None:
+        # Work that retries a save after its interruption must not keep the lease beyond its `progress_timeout`.
+        if _ending(self._session, self._tenure) is None:
+            self._record_progress()
 
     def _ensure_held(self) -> None:
         if ending := _ending(self._session, self._tenure):
@@ -226,7 +231,7 @@ class Lease(BaseLease):
         try:
             self._session.perform(self._save(content))
         finally:
-            self._record_progress()
+            self._record_progress_if_held()
 
     def reload(self) -> bytes | None:
         """Reads the record again and returns it. Needed only if other holders of a shared lease save, too."""
@@ -262,7 +267,7 @@ class AsyncLease(BaseLease):
         try:
             await self._session.perform_async(self._save(content))
         finally:
-            self._record_progress()
+            self._record_progress_if_held()
 
     async def reload(self) -> bytes | None:
         """Like `Lease.reload`."""

@@ -11,7 +11,14 @@ from typing import Callable, Final, Literal, Optional
 from ._arguments import check_callback, check_integer, check_seconds, check_text, check_value
 from ._core.claim import JobOptions, Options, WorkOptions
 from ._core.errors import LeaseLostError
-from ._core.occurrence import Period, occurrence_at, occurrence_of_firing, period_seconds
+from ._core.occurrence import (
+    HOUR,
+    Period,
+    firing_example,
+    occurrence_of_firing,
+    occurrence_without_firing,
+    period_seconds,
+)
 from ._exit import exit_process
 
 #: A `wait` without a limit.
@@ -24,6 +31,8 @@ _MAX_CAPACITY = 2**32 - 3
 _MAX_ATTEMPTS = 65_535
 #: For how many seconds work may go on after a loss before the default policy logs a warning.
 _WARNING_DELAY = 10.0
+#: Zones without daylight saving time that look like the name of a region, and what was probably meant.
+_MISLEADING_ZONES = {"EST": "America/New_York", "MST": "America/Denver, or America/Phoenix for Arizona"}
 
 
 def capacity_of(capacity: int, shared: bool) -> int | str:
@@ -96,21 +105,37 @@ def job_options(
         raise ValueError("give either once_per or once_for")
     attempts = None if max_attempts is None else check_integer(max_attempts, "max_attempts", _MAX_ATTEMPTS)
     if once_per is not None:
-        if at is not None and zone is None:
-            raise ValueError("at needs zone: name the time zone of your scheduler, such as UTC or Europe/Berlin")
-        period, local = period_seconds(once_per), datetime.datetime.fromtimestamp(time.time(), _find_zone(zone))
-        name = occurrence_at(local, period) if at is None else occurrence_of_firing(local, period, check_text(at, "at"))
-        return JobOptions(name, period, attempts, bool(force))
+        period = period_seconds(once_per)
+        return JobOptions(_derive_occurrence(period, at, zone), period, attempts, bool(force))
     if zone is not None or at is not None:
         raise ValueError("zone and at cannot be combined with once_for")
     return JobOptions(check_text(once_for, "once_for"), None, attempts, bool(force))
 
 
+def _derive_occurrence(period: int, at: str | None, zone: str | None) -> str:
+    if period > HOUR and at is None:
+        example = f'at="{firing_example(period)}"' + (', zone="Europe/Berlin"' if zone is None else "")
+        raise ValueError(
+            "a period above an hour needs at and zone, or a run could be skipped: "
+            f"add when your scheduler fires, such as {example}"
+        )
+    if at is not None and zone is None:
+        raise ValueError('at needs zone: add the time zone of your scheduler, such as zone="Europe/Berlin" or "UTC"')
+    local = datetime.datetime.fromtimestamp(time.time(), _find_zone(zone))
+    if at is None:
+        return occurrence_without_firing(local, period)
+    return occurrence_of_firing(local, period, check_text(at, "at"))
+
+
 def _find_zone(name: str | None) -> datetime.tzinfo:
     if name in (None, "UTC"):
         return datetime.timezone.utc
+    key = check_text(name, "zone")
+    # Some file systems ignore the letter case.
+    if region := _MISLEADING_ZONES.get(key.upper()):
+        raise ValueError(f"zone {name!r} has no daylight saving time; name the region, such as {region}")
     try:
-        return zoneinfo.ZoneInfo(check_text(name, "zone"))
+        return zoneinfo.ZoneInfo(key)
     except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
         advice = "give a name such as Europe/Berlin" if zoneinfo.available_timezones() else "install tzdata"
         raise ValueError(f"zone {name!r} is unknown; {advice}") from None

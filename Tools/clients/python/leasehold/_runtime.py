@@ -20,7 +20,7 @@ import threading
 import weakref
 from typing import Any, Callable, Protocol
 
-from . import _exit, _system
+from . import _exit, _system, _test_servers
 from ._arguments import refuse_deferred_result
 from ._core.activity import Activity
 from ._core.claim import Caller
@@ -45,6 +45,7 @@ class CoreHost(Protocol):
     core: Core
     endpoints: list[Endpoint]
     identity_files: IdentityFiles
+    implicit_endpoints: str | None
     instances: Instances
     tickets: set[Any]
 
@@ -293,7 +294,9 @@ class Runtime:
 
     def _perform(self, session: CoreHost, effect: Effect) -> None:
         if isinstance(effect, Attempt):
-            if self.is_current and not effect.is_aborted:
+            if refusal := _test_servers.refusal(session.implicit_endpoints):
+                session.handle_end(effect, refusal)
+            elif self.is_current and not effect.is_aborted:
                 # The core lists a lone endpoint once for each of its pools.
                 pool, index = divmod(effect.endpoint, len(session.endpoints))
                 self._transport.send(effect, session.endpoints[index], pool, session.identity_files, session.handle_end)

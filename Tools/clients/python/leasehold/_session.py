@@ -55,8 +55,16 @@ Ticket = Union[ThreadTicket, TaskTicket]
 class Session:
     """A client in one process. Each way to wait has a form for threads, and one for tasks."""
 
-    def __init__(self, runtime: Runtime, endpoints: Sequence[Endpoint], identity_files: IdentityFiles) -> None:
+    def __init__(
+        self,
+        runtime: Runtime,
+        endpoints: Sequence[Endpoint],
+        identity_files: IdentityFiles,
+        implicit_endpoints: str | None = None,
+    ) -> None:
         self.runtime, self.identity_files = runtime, identity_files
+        #: The argument for `_test_servers.refusal`.
+        self.implicit_endpoints = implicit_endpoints
         #: In random order, so that clients spread over the nodes, also when one fails. Programs can seed `random`.
         self.endpoints = random.SystemRandom().sample(endpoints, len(endpoints))
         #: Whether new calls and activities are refused.

@@ -107,9 +107,29 @@ def test_firing_time_needs_a_zone():
         Client().run_job("a", print, once_per="day", at="3:00")
 
 
+@pytest.mark.parametrize(
+    "period, zone, example",
+    [
+        (5400, None, 'at="22:00", zone="Europe/Berlin"$'),
+        ("day", "UTC", 'at="22:00"$'),
+        ("week", None, 'at="Sun 22:00", zone='),
+        ("month", None, 'at="28 22:00", zone='),
+    ],
+)
+def test_long_period_without_a_firing_time_shows_what_to_add(period, zone, example):
+    with pytest.raises(ValueError, match=example):
+        job_options(period, None, None, zone, None, False)
+
+
+@pytest.mark.parametrize("zone, regions", [("EST", "America/New_York"), ("mst", "America/Denver.*America/Phoenix")])
+def test_zone_without_daylight_saving_time_names_its_region(zone, regions):
+    with pytest.raises(ValueError, match=regions):
+        job_options("day", "3:00", None, zone, None, False)
+
+
 @pytest.mark.parametrize("zones, needs_data", [({"Europe/Berlin"}, False), (set(), True)])
 def test_unknown_zone_suggests_tzdata_only_without_any_zone(monkeypatch, zones, needs_data):
     monkeypatch.setattr(zoneinfo, "available_timezones", lambda: zones)
     with pytest.raises(ValueError, match="is unknown") as failure:
-        job_options("day", None, None, "Europe/Nowhere", None, False)
+        job_options("day", "3:00", None, "Europe/Nowhere", None, False)
     assert ("tzdata" in str(failure.value)) == needs_data

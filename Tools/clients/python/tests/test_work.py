@@ -28,15 +28,6 @@ class SupervisionTests(WorldTest):
         self.finish(self.begin(hold))
         return hold
 
-    def test_close_waits_for_the_grace_and_then_the_lease_expires(self):
-        self.work("a", grace=40)
-        closed, began = Ticket(), self.world.now
-        self.world.core.close(Caller(), closed, began)
-        self.assertEqual((self.finish(closed).time, self.world.losses), (began + 41, [("a", "hung")]))
-        self.world.run(16)
-        self.assert_no_claims()
-        self.assertEqual(self.sent("release"), [])
-
     def test_work_that_returns_within_a_second_after_its_grace_has_not_hung(self):
         hold, closed, saved = self.work("a", grace=2, progress_timeout=2.5), Ticket(), Ticket()
         (claim,), (tenure,), began = hold.claims, hold.tenures, self.world.now
@@ -74,10 +65,12 @@ class SupervisionTests(WorldTest):
         self.assertEqual(hold.loss.reason, "revoked")
 
     def test_loss_of_one_lease_begins_the_grace_of_the_others(self):
-        self.work("a", "b", grace=10)
+        hold = self.work("a", "b", grace=10)
         self.world.cluster.live("a")[0].reason = "revoked"
         self.world.run(17)
-        self.assertEqual(self.world.losses, [("a", "revoked"), ("b", "hung")])
+        self.assertEqual(hold.tenures[1].ending(self.world.now).reason, "hung")
+        self.world.run(60)
+        self.assertEqual((self.world.losses, len(self.world.cluster.live("b"))), ([("a", "revoked")], 1))
 
     def test_work_that_returns_after_a_loss_stops_the_exit_timers(self):
         hold = self.work("a", exits_process=True, loss_delay=10)
@@ -112,7 +105,7 @@ class SupervisionTests(WorldTest):
         self.world.run(1)
         hold.transfer(hold.claims[0], hold.tenures[0], waiter.claim.id, Ticket(), self.world.now)
         self.world.run(12)
-        self.assertEqual(self.world.losses, [("b", "hung")])
+        self.assertEqual((hold.loss.name, hold.loss.reason), ("b", "hung"))
 
     def test_decline_survives_a_new_registration(self):
         self.begin(Group(options_for("g", wait=math.inf, work=WorkOptions(progress_timeout=1)), 2, 1))

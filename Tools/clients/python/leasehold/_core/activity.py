@@ -43,7 +43,7 @@ class Activity:
 
     @property
     def delays_close(self) -> bool:
-        """Whether it has work that runs, and does not hang."""
+        """Whether it has work that runs, and is not overdue."""
         return False
 
     @property

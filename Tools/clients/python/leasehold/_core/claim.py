@@ -135,6 +135,8 @@ class Claim:
     was_accepted: bool = False
     #: Whether the acquire has asked for `WAITING_TTL`, and no response has shown the grant yet.
     has_waiting_ttl: bool = False
+    #: Whether a held lease gets no further renewal, although no loss has been reported yet.
+    is_left_to_expire: bool = False
     #: Whether the cluster has refused a renewal that named this claim and others.
     renews_alone: bool = False
     #: Updates, saves and reads of the record. The first one is in flight.

@@ -110,7 +110,9 @@ class ClaimTable:
 
         Its value is the reason of a loss that only the release has revealed, or None.
         """
-        if claim.phase is Phase.HELD and claim.tenure and claim.tenure.finish(now).is_loss:
+        if claim.phase is Phase.HELD and claim.tenure:
+            claim.tenure.finish(now)
+            # This reports only a loss that has preceded the end of the block.
             self.lose(claim, "expired_locally", now)
         if claim.ticket is not None:
             self._fail(claim, LeaseholdError("stopped", f"the wait for {claim.options.name} was given up"), now)
@@ -141,6 +143,18 @@ class ClaimTable:
         if tenure.ending(now) is None:
             tenure.interrupt()
             self._stop_operation(claim, now)
+
+    def mark_overdue(self, claim: Claim, tenure: Tenure, now: float) -> bool:
+        """Like `interrupt`, but the work and its caller see a loss. Returns False if the tenure has ended before."""
+        is_overdue = tenure.mark_overdue(now)
+        if is_overdue:
+            self._stop_operation(claim, now)
+        return is_overdue
+
+    def leave_to_expire(self, claim: Claim, now: float) -> None:
+        """Ends the renewals of a held lease without reporting a loss."""
+        claim.is_left_to_expire = True
+        self._schedule(claim, math.inf, now)
 
     def begin_transfer(self, claim: Claim, tenure: Tenure, now: float) -> None:
         """Ends a tenure without a loss and without a release. Raises if it has ended before."""
@@ -189,7 +203,7 @@ class ClaimTable:
         needs_renewal = False
         for claim in self._timers.take_due(now):
             if claim.phase in (Phase.HELD, Phase.READING) and claim.tenure:
-                ending = claim.tenure.ending(now)
+                ending = claim.tenure.ending_for_renewals(now)
                 if ending is None:
                     needs_renewal = True
                 elif ending.is_loss:
@@ -220,15 +234,15 @@ class ClaimTable:
 
     def _timer_of(self, claim: Claim, now: float) -> float:
         if claim.phase in (Phase.HELD, Phase.READING) and claim.tenure:
-            return now if claim.tenure.ending(now) else min(claim.due_at, claim.tenure.valid_until)
+            return now if claim.tenure.ending_for_renewals(now) else min(claim.due_at, claim.tenure.valid_until)
         return min(claim.due_at, claim.give_up_at) if self._can_time_out(claim) else math.inf
 
     def _schedule(self, claim: Claim, at: float, now: float) -> None:
-        claim.due_at = at
+        claim.due_at = math.inf if claim.is_left_to_expire else at
         self._timers.set(claim, self._timer_of(claim, now))
         # Claims that are due soon join in, so that many claims share few requests.
         can_join = claim.phase in (Phase.HELD, Phase.READING) or claim in self._overflow
-        self._joinable.set(claim, at - claim.renewal_ttl / 25 if can_join else math.inf)
+        self._joinable.set(claim, claim.due_at - claim.renewal_ttl / 25 if can_join else math.inf)
 
     # Acquiring and waiting
 

@@ -164,7 +164,7 @@ class Core(Tables):
     def close(self, caller: Caller, ticket: Any, now: float) -> None:
         """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end.
 
-        The ticket is completed as by `flush`, once all work but the caller's has returned or hangs.
+        The ticket is completed as by `flush`, once all work but the caller's has returned or is overdue.
         """
         error = LeaseholdError("stopped", "the client was closed")
         for activity in list(self._activities):

@@ -29,7 +29,7 @@ _OWN_CLASSES: dict[str, ErrorClass] = {
 _LOSS_REASONS = {
     "expired_locally": "no renewal was confirmed before the TTL had passed",
     "process_paused": "the process was paused, or a call kept the GIL, so it was not renewed in time",
-    "hung": "its work hung: it made no progress in time, or outlasted its grace",
+    "hung": "its work hung: it made no progress in time, or did not return in time after a stop",
     "released": "it was released",
     "cancelled": "its acquire was cancelled",
     "expired": "the cluster received no renewal before the TTL had passed",

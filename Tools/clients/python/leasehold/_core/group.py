@@ -50,7 +50,6 @@ class PartitionHold(Hold):
         self._group.handle_end(self, now)
 
     def _handle_hang(self, now: float) -> None:
-        super()._handle_hang(now)
         if not self.has_ended:
             self._group.handle_hang(self, now)
 

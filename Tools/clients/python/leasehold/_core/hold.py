@@ -18,10 +18,12 @@ from .tenure import Tenure
 
 #: For how many seconds a wait that has timed out tries to read the holder.
 _HOLDER_READ_TIMEOUT = 1.0
-#: After how many seconds work without a grace hangs, once it should stop.
+#: After how many seconds work without a grace is overdue, once it should stop.
 _STOP_TIMEOUT = 10.0
-#: After how many seconds work hangs that was interrupted at the end of its grace.
+#: After how many seconds work is overdue that was interrupted at the end of its grace.
 _RETURN_TIMEOUT = 1.0
+#: The first and the longest interval in seconds between two warnings of overdue work.
+_FIRST_WARNING_INTERVAL, _MAX_WARNING_INTERVAL = 10.0, 3600.0
 #: After how many seconds the client warns that it is still trying to record the success of a job.
 _SLOW_SUCCESS_SECONDS = 5.0
 
@@ -82,6 +84,11 @@ class Hold(Activity):
         self.names = sorted(set(names), key=str.encode)
         self._pause = pause
         self._is_stopping = self._is_overdue = self._is_exiting = False
+        self._has_grace_ended = False
+        self._asked_to_stop_at = math.inf
+        #: The leases that are still renewed for overdue work.
+        self._overdue_names: list[str] = []
+        self._warning_interval = _FIRST_WARNING_INTERVAL
         #: One for each name, once all are held. Any thread can read it.
         self.tenures: list[Tenure] = []
         self._ticket: Any = None
@@ -99,7 +106,7 @@ class Hold(Activity):
             self._acquire_first(now)
 
     def end(self, now: float) -> None:
-        stop_timers = (self._end_grace, self._handle_overdue_work)
+        stop_timers = (self._end_grace, self._handle_overdue_work, self._warn_of_overdue_work)
         for timer in (self._acquire_first, self._check_progress, *stop_timers, self._apply_loss_policy):
             self.core.timers.discard(timer)
         if self._ticket is not None:
@@ -138,7 +145,7 @@ class Hold(Activity):
         super().handle_exit(now)
 
     def handle_revealed_loss(self, error: LeaseLostError, now: float) -> None:
-        if self.loss is None:
+        if self.loss is None or error.name in self._overdue_names:
             self.core.effects.append(Notice(str(error)))
         self._handle_loss(None, error, now)
 
@@ -229,19 +236,26 @@ class Hold(Activity):
         deadline = self.progress_at + self.options.work.progress_timeout
         if now < deadline:
             self.core.timers.set(self._check_progress, deadline)
-        elif any(tenure.ending_for_work(now) is None for tenure in self.tenures):
+        elif self._has_grace_ended and not self._is_overdue:
+            # Work that returns in the second after its grace has not hung, so the report waits for the end of it.
+            for claim in self.claims:
+                self.core.claims.leave_to_expire(claim, now)
+        elif any(tenure.ending_for_renewals(now) is None for tenure in self.tenures):
+            self._give_up_leases(now)
             self._handle_hang(now)
 
     def _begin_grace(self, now: float) -> None:
         if self._is_stopping or not self.delays_close:
             return
         self._is_stopping = True
+        self._asked_to_stop_at = now
         if self.options.work.grace:
             self.core.timers.set(self._end_grace, now + self.options.work.grace)
         else:
             self.core.timers.set(self._handle_overdue_work, now + _STOP_TIMEOUT)
 
     def _end_grace(self, now: float) -> None:
+        self._has_grace_ended = True
         for claim, tenure in zip(self.claims, self.tenures):
             self.core.claims.interrupt(claim, tenure, now)
         self.core.effects.append(Changed(self))
@@ -249,25 +263,67 @@ class Hold(Activity):
 
     def _handle_overdue_work(self, now: float) -> None:
         self._is_overdue = True
-        if self._is_exiting and self.loss is None:
+        if self.claims[0].is_left_to_expire:
+            self._give_up_leases(now)
+        elif self._is_exiting and self.loss is None:
             # The lease stays held until the process ends. A loss policy could replace the exit status of the program.
             self.core.effects.append(Notice(f"the work of {self.names[0]} has not returned, and ends with the process"))
+            return
         else:
-            self._handle_hang(now)
+            self._keep_overdue_leases(now)
+        self._handle_hang(now)
 
-    def _handle_hang(self, now: float) -> None:
+    def _keep_overdue_leases(self, now: float) -> None:
+        """Reports a hang to the work and its caller. The renewals go on, so that no second holder works beside it."""
         for claim, tenure in zip(self.claims, self.tenures):
-            if tenure.ending(now) is None:
+            if self.core.claims.mark_overdue(claim, tenure, now):
+                self._overdue_names.append(tenure.name)
+        if not self._overdue_names:
+            return
+        self.core.effects.append(Changed(self))
+        self._warn_of_overdue_work(now)
+        if self.loss is None:
+            self.loss = LeaseLostError(self._overdue_names[0], "hung")
+            # The default policy only warns, and the warning of overdue work replaces it.
+            if self.on_loss is not None:
+                self._plan_loss_policy(now)
+
+    def _warn_of_overdue_work(self, now: float) -> None:
+        if not self._overdue_names:
+            return
+        names = ", ".join(f'"{name}"' for name in self._overdue_names)
+        noun, verb = ("lease", "is") if len(self._overdue_names) == 1 else ("leases", "are")
+        has_timeout = self.options.work.progress_timeout < math.inf
+        advice = " or its progress_timeout ends" if has_timeout else "; set progress_timeout to give up on such work"
+        text = (
+            f"the work under {noun} {names} is overdue: it has not returned {now - self._asked_to_stop_at:.0f} s "
+            f"after it was asked to stop; the {noun} {verb} renewed until it returns{advice}"
+        )
+        self.core.effects.append(Notice(text))
+        self.core.timers.set(self._warn_of_overdue_work, now + self._warning_interval)
+        self._warning_interval = min(2 * self._warning_interval, _MAX_WARNING_INTERVAL)
+
+    def _give_up_leases(self, now: float) -> None:
+        for claim, tenure in zip(self.claims, self.tenures):
+            if tenure.ending_for_renewals(now) is None:
                 self.core.claims.lose(claim, "hung", now)
 
+    def _handle_hang(self, now: float) -> None:
+        """Called when the work is overdue, and when it has made no progress in time."""
+
     def _handle_loss(self, _: None, error: LeaseLostError, now: float) -> None:
+        if error.name in self._overdue_names:
+            self._overdue_names.remove(error.name)
         if self.loss is None:
             self.loss = error
             self._begin_grace(now)
-            if not self.options.work.loss_delay:
-                self._apply_loss_policy(now)
-            elif not self.has_ended:
-                self.core.timers.set(self._apply_loss_policy, now + self.options.work.loss_delay)
+            self._plan_loss_policy(now)
+
+    def _plan_loss_policy(self, now: float) -> None:
+        if not self.options.work.loss_delay:
+            self._apply_loss_policy(now)
+        elif not self.has_ended:
+            self.core.timers.set(self._apply_loss_policy, now + self.options.work.loss_delay)
 
     def _apply_loss_policy(self, now: float) -> None:
         if self.loss is not None:

@@ -10,12 +10,14 @@ from typing import Literal, Union
 #: A number is in seconds.
 Period = Union[float, Literal["day", "week", "month"]]
 
+HOUR = 3600
 DAY = 86_400
 _WEEK, _MONTH = 7 * DAY, 31 * DAY
 #: The local time 0 is on a Thursday.
 _WEEKDAYS = ("thu", "fri", "sat", "sun", "mon", "tue", "wed")
 #: For a period: the pattern of the day in a firing time, and an example.
 _DAY_FORMS = {_WEEK: (f"({'|'.join(_WEEKDAYS)}) ", "Sun 22:00"), _MONTH: ("(0?[1-9]|[12][0-9]|3[01]) ", "28 22:00")}
+_TIME_FORM = ("()", "22:00")
 
 
 def period_seconds(period: Period) -> int:
@@ -30,6 +32,22 @@ def period_seconds(period: Period) -> int:
             f"not {period!r}; name other occurrences with once_for"
         )
     return int(period)
+
+
+def firing_example(seconds: int) -> str:
+    """Returns a valid firing time for a period."""
+    return _DAY_FORMS.get(seconds, _TIME_FORM)[1]
+
+
+def tolerance(seconds: int) -> int:
+    """Returns by how many seconds a scheduler with this period may fire early."""
+    return min(seconds // 10, 60)
+
+
+def occurrence_without_firing(local: datetime.datetime, seconds: int) -> str:
+    """Names the period that contains a time with a zone, with a tolerance for an early start."""
+    # The sum of a local time and a `timedelta` would ignore a change of the offset.
+    return occurrence_at(datetime.datetime.fromtimestamp(local.timestamp() + tolerance(seconds), local.tzinfo), seconds)
 
 
 def occurrence_at(local: datetime.datetime, seconds: int) -> str:
@@ -47,7 +65,7 @@ def occurrence_at(local: datetime.datetime, seconds: int) -> str:
 
 def occurrence_of_firing(local: datetime.datetime, seconds: int, at: str) -> str:
     """Names the period of the latest firing, with a tolerance for an early start. Can raise `ValueError`."""
-    pattern, example = _DAY_FORMS.get(seconds, ("()", "22:00"))
+    pattern, example = _DAY_FORMS.get(seconds, _TIME_FORM)
     match = re.fullmatch(pattern + "([01]?[0-9]|2[0-3]):([0-5][0-9])", at, re.ASCII | re.IGNORECASE)
     if match is None:
         raise ValueError(f'at must be a time such as "{example}" for this period, not {at!r}')
@@ -64,7 +82,7 @@ def occurrence_of_firing(local: datetime.datetime, seconds: int, at: str) -> str
     def offset_at(instant: int) -> int:
         return calendar.timegm(datetime.datetime.fromtimestamp(instant, local.tzinfo).timetuple()) - instant
 
-    now = int(local.timestamp()) + min(seconds // 10, 60)
+    now = int(local.timestamp()) + tolerance(seconds)
     before, change = now - 3 * 3600, now
     offset, old_offset = offset_at(now), offset_at(before)
     firing = latest(now + offset)

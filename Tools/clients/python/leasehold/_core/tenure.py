@@ -22,6 +22,10 @@ class Ending(NamedTuple):
         return LeaseLostError(name, self.reason, self.last_attempt)
 
 
+#: Ends a tenure for its work, but not for the client, which goes on renewing. Compared by identity.
+_OVERDUE = Ending("hung", True)
+
+
 class Tenure:
     """One holding of a lease. Once it was seen as ended, it stays ended: the work may have stopped halfway.
 
@@ -38,6 +42,8 @@ class Tenure:
         self.record: bytes | None = None
         self.record_version: str | None = None
         self._ending: dict[None, Ending] = {}
+        #: Why the renewals for overdue work have ended.
+        self._overdue_ending: dict[None, Ending] = {}
         self._is_interrupted = False
         self._ttl = ttl
         self.expect_renewal(math.inf)
@@ -71,6 +77,26 @@ class Tenure:
         """Like `ending`, but for the work, which can no longer use the lease once its grace has ended."""
         return self.ending(now) or (Ending("hung", True) if self._is_interrupted else None)
 
+    def ending_for_renewals(self, now: float) -> Ending | None:
+        """Like `ending`, but None for as long as the lease of overdue work is still held."""
+        ending = self.ending(now)
+        if ending is not _OVERDUE:
+            return ending
+        if now >= self.valid_until:
+            return self._overdue_ending.setdefault(None, self._expiration(now))
+        return self._overdue_ending.get(None)
+
+    def _end(self, ending: Ending, now: float) -> Ending:
+        """Ends the tenure and its renewals. Returns the first reason for the end of the renewals."""
+        first = self.ending(now) or self._ending.setdefault(None, ending)
+        if first is not _OVERDUE:
+            return first
+        return self.ending_for_renewals(now) or self._overdue_ending.setdefault(None, ending)
+
+    def mark_overdue(self, now: float) -> bool:
+        """Lets the work and its caller see a hang, while the renewals go on. Returns False if the tenure has ended."""
+        return (self.ending(now) or self._ending.setdefault(None, _OVERDUE)) is _OVERDUE
+
     def interrupt(self) -> None:
         """Makes the lease unusable for its work. The lease is still held and renewed."""
         self._is_interrupted = True
@@ -87,23 +113,24 @@ class Tenure:
 
     def finish(self, now: float, reason: str = "released") -> Ending:
         """Ends the tenure without a loss. Returns the first ending."""
-        return self.ending(now) or self._ending.setdefault(None, Ending(reason, False))
+        self._end(Ending(reason, False), now)
+        return self._ending[None]
 
     def lose(self, reason: str, now: float, grace_until: float | None = None) -> Ending:
-        """Ends the tenure. Nobody else gets the lease before `grace_until`. Returns the first ending."""
+        """Ends the tenure. Nobody else gets the lease before `grace_until`. Returns why the renewals have ended."""
         loss = Ending(reason, True)
-        ending = self.ending(now) or self._ending.setdefault(None, loss)
+        ending = self._end(loss, now)
         if ending is loss:
             self.valid_until = now if grace_until is None else grace_until
         return ending
 
     def extend(self, valid_until: float, now: float) -> None:
         """Records a renewal, unless it comes too late."""
-        if self.ending(now) is None:
+        if self.ending_for_renewals(now) is None:
             self.valid_until = max(self.valid_until, valid_until)
 
     def valid_for(self, now: float) -> float:
         """For how many seconds no other client gets the lease."""
         ending = self.ending(now)
-        is_given_up = self._is_interrupted or (ending is not None and not ending.is_loss)
+        is_given_up = self._is_interrupted or ending is _OVERDUE or (ending is not None and not ending.is_loss)
         return 0.0 if is_given_up else max(0.0, self.valid_until - now)

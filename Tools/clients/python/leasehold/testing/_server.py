@@ -12,6 +12,7 @@ import tempfile
 import threading
 from typing import Mapping
 
+from .. import _test_servers
 from .._client import Client
 from .._core.messages import PARSE_ERRORS
 
@@ -35,7 +36,11 @@ class _LocalClient(Client):
 
 
 class Server:
-    """A real, empty server on a free port. It ends with its `with` block, at `close`, or with this process."""
+    """A real, empty server on a free port. It ends with its `with` block, at `close`, or with this process.
+
+    Until then, no client of this process reaches another cluster unless it has the argument `endpoints`. Its requests
+    fail with the code `usage`, so that a test cannot complete a job in the real cluster of the environment.
+    """
 
     __module__ = "leasehold.testing"
 
@@ -65,6 +70,7 @@ class Server:
                 raise RuntimeError(f"{' '.join(command)} has not started: {line}{log.read(4096)}") from None
         #: A client of this server. `close` closes it.
         self.client: Client = _LocalClient(self.endpoints)
+        _test_servers.running.add(self.endpoints)
 
     def __enter__(self) -> Server:
         return self
@@ -93,6 +99,7 @@ class Server:
             self.resume()
             self.client.close()
         finally:
+            _test_servers.running.discard(self.endpoints)
             self._terminate()
 
     def _read_line(self) -> str:

@@ -19,7 +19,7 @@ def pytest_generate_tests(metafunc):
     test = metafunc.definition
     marks = [] if test.get_closest_marker("short") else [pytest.mark.nightly]
     excluded = {name for marker in test.iter_markers("not_for") for name in marker.args}
-    names = ["other"] if os.environ.get("CONFORMANCE_DRIVER") else [name for name in libraries.NAMES if name not in excluded]
+    names = [name for name in (["other"] if os.environ.get("CONFORMANCE_DRIVER") else libraries.NAMES) if name not in excluded]
     parameters = [pytest.param(name, marks=marks) for name in names]
     if (for_run := test.get_closest_marker("for_run")) and names != ["other"] and "run" not in excluded:
         parameters.append(

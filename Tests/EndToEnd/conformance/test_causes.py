@@ -235,7 +235,7 @@ def test_rule24_errors_of_the_command_line_name_their_causes(stage, settings):
 
     def acquire(setting, timeout):
         process = processes.start(
-            [*setting.prefix, stage.binary, "acquire", NAME, "--timeout", f"{timeout}s", "-o", "json"],
+            [*setting.prefix, stage.binary, "acquire", NAME, "--ttl", "15s", "--timeout", f"{timeout}s", "-o", "json"],
             env=inherited | setting.variables,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,

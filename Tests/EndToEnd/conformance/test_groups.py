@@ -52,7 +52,7 @@ def test_rule17_lost_member_counts_against_a_budget(lab, binary):
     wait_for_members(lab, survivor, ["survivor", "victim"])
     victim.kill()
     wait_for_members(lab, survivor, ["survivor"])
-    drain = [binary, "acquire", f"{lab.name}-drain", "--budget-of", lab.name, "--max-unavailable", "1"]
+    drain = [binary, "acquire", f"{lab.name}-drain", "--ttl", "15s", "--budget-of", lab.name, "--max-unavailable", "1"]
     assert "budget_exceeded" in processes.run([*drain, "--endpoints", lab.cluster.endpoints], 20)[2]
 
 
@@ -167,8 +167,9 @@ def test_rule18_error_of_work_that_moves_is_only_a_warning(lab):
 
 
 @pytest.mark.for_run
-def test_rule29_partition_moves_although_its_work_outlasts_the_grace(lab):
-    first = join(lab, count=2, ttl_ms=8000, grace_ms=1000, cleanup_ms=HANG_MS)
+def test_rule29_partition_moves_when_its_overdue_work_is_given_up(lab):
+    # `run` needs no timeout, because it kills its command at the end of the grace.
+    first = join(lab, count=2, ttl_ms=8000, grace_ms=1000, progress_timeout_ms=4000, cleanup_ms=HANG_MS)
     wait_for_shares([first], [2])
     wait_for_shares([first, join(lab, count=2)], [1, 1])
     assert len(first.tenures) == 2, "the partition that stays has been restarted"

@@ -7,6 +7,7 @@ import zoneinfo
 
 import pytest
 
+from harness.conformance import Lab
 from harness.driver import HANG_MS, TIMEOUT
 from harness.fault_proxy import DROP
 from harness.timing import wait_for
@@ -178,19 +179,52 @@ def test_rule31_job_that_was_lost_is_no_success(lab):
 def test_rule31_occurrence_follows_the_calendar_of_its_zone(lab):
     driver = lab.start(TZ="Asia/Tokyo")
     # The dates of the first two zones always differ.
-    for period, zone, pattern in [
-        ("day", "Pacific/Kiritimati", "%Y-%m-%d"),
-        ("day", "Pacific/Pago_Pago", "%Y-%m-%d"),
-        ("week", None, "%G-W%V"),
-        ("month", None, "%Y-%m"),
-        (3_600_000, None, "%Y-%m-%dT%H:00Z"),
-        (3_600_000, "Asia/Kolkata", "%Y-%m-%dT%H:00+05:30"),
+    for period, keys, pattern in [
+        ("day", {"at": "00:00", "zone": "Pacific/Kiritimati"}, "%Y-%m-%d"),
+        ("day", {"at": "00:00", "zone": "Pacific/Pago_Pago"}, "%Y-%m-%d"),
+        ("week", {"at": "Mon 00:00", "zone": "UTC"}, "%G-W%V"),
+        ("month", {"at": "1 00:00", "zone": "UTC"}, "%Y-%m"),
+        (3_600_000, {}, "%Y-%m-%dT%H:00Z"),
+        (3_600_000, {"zone": "Asia/Kolkata"}, "%Y-%m-%dT%H:00+05:30"),
     ]:
-        before = datetime.datetime.now(zoneinfo.ZoneInfo(zone or "UTC"))
-        occurrence = check_runs(job(lab, driver, once_per=period, force=True, **({"zone": zone} if zone else {})))
-        assert occurrence in [moment.strftime(pattern) for moment in (before, datetime.datetime.now(before.tzinfo))]
-    job(lab, driver, once_per=7 * 3_600_000).error("usage")
-    job(lab, driver, once_per="day", zone="Europe/Atlantis").error("usage")
+        zone, tolerance = zoneinfo.ZoneInfo(keys.get("zone", "UTC")), datetime.timedelta(minutes=1)
+        before = datetime.datetime.now(zone)
+        occurrence = check_runs(job(lab, driver, once_per=period, force=True, **keys))
+        assert occurrence in [(moment + tolerance).strftime(pattern) for moment in (before, datetime.datetime.now(zone))]
+    job(lab, driver, once_per=7 * 3_600_000, at="00:00", zone="UTC").error("usage")
+    job(lab, driver, once_per="day", at="00:00", zone="Europe/Atlantis").error("usage")
+
+
+@pytest.mark.timeout(150)
+def test_rule31_scheduler_may_fire_early_without_a_firing_time(lab: Lab) -> None:
+    driver = lab.start()
+    wait_for(lambda: 55 < time.time() % 60 < 57, 125, "the last seconds of a minute")
+    expected = time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime(time.time() + 30))
+    assert check_runs(job(lab, driver, once_per=60_000)) == expected, "an early run has taken the previous occurrence"
+
+
+@pytest.mark.short
+def test_rule31_period_above_an_hour_needs_a_firing_time_and_a_zone(lab: Lab) -> None:
+    driver = lab.start()
+    for period, day in [(5_400_000, ""), ("day", ""), ("week", "[A-Z][a-z]{2} "), ("month", r"\d+ ")]:
+        for keys in ({}, {"zone": "UTC"}):
+            message = job(lab, driver, once_per=period, fail_names=[lab.name], **keys).error("usage")["message"]
+            assert re.search(day + r"\d+:\d\d", message), f"the error has no example for the period {period}: {message}"
+            assert keys or "zone" in message.lower(), f"the error does not ask for the zone: {message}"
+
+
+@pytest.mark.short
+def test_rule31_zone_that_ignores_daylight_saving_time_is_refused(lab: Lab) -> None:
+    driver = lab.start()
+    for zone, regions in [
+        ("EST", ["America/New_York"]),
+        ("MST", ["America/Denver", "America/Phoenix"]),
+        ("BST", []),
+        ("PST", []),
+    ]:
+        for keys in ({"once_per": 3_600_000}, {"once_per": "day", "at": "22:00"}):
+            message = job(lab, driver, zone=zone, fail_names=[lab.name], **keys).error("usage")["message"]
+            assert all(region in message for region in regions), f"the error does not name the region: {message}"
 
 
 @pytest.mark.short

@@ -1,4 +1,4 @@
-"""Rules 27 to 29: work that stops, fails or hangs."""
+"""Rules 27 to 29: work that stops, fails or hangs. test_overdue_work.py has the work that does not return after a stop."""
 
 import contextlib
 import itertools
@@ -171,26 +171,12 @@ def test_rule29_work_without_progress_is_interrupted_and_then_released(lab):
     driver.wait_for_warning("hung")
 
 
-def check_expiration(lab, call):
-    """Checks that the lease of hanging work has expired, and that its process lives."""
+def test_rule29_lease_of_work_without_progress_expires(lab):
+    call = lab.start().lead(lab.name, ttl=4, progress_timeout_ms=500, steps=False, cleanup_ms=HANG_MS)
     assert call.started().wait_for_interruption()["reason"] == "hung"
     lab.wait_for_claims(0)
     assert lab.end_reasons() == ["expired"], "the lease of hanging work was released"
     assert call.driver.process.poll() is None and not call.done
-
-
-def test_rule29_lease_of_work_without_progress_expires(lab):
-    check_expiration(lab, lab.start().lead(lab.name, ttl=4, progress_timeout_ms=500, steps=False, cleanup_ms=HANG_MS))
-
-
-def test_rule29_lease_of_work_that_outlasts_its_grace_expires(lab):
-    driver = lab.start()
-    call = driver.hold(lab.name, ttl=6, grace_ms=1000, finish_ms=HANG_MS, cleanup_ms=HANG_MS)
-    tenure = call.started()
-    close = driver.send("close")
-    close.result()
-    check_expiration(lab, call)
-    assert tenure.interruption["time"] - close.sent_at > 0.95, "the work has not had its grace"
 
 
 @pytest.mark.short
@@ -227,16 +213,6 @@ def test_rule29_partition_that_returns_at_the_end_of_its_grace_is_not_declined(l
     assert not first.done and not first.driver.messages, f"the work counts as hung: {first.driver.messages}"
     assert lab.end_reasons(moved) == ["released"]
     assert not any(worker["value"] for worker in lab.lease(f"{lab.name}/workers")["holders"]), "the partition is declined"
-
-
-def test_rule29_work_without_a_grace_hangs_10_seconds_after_a_stop(lab):
-    driver = lab.start()
-    driver.hold(lab.name, ttl=4, cleanup_ms=HANG_MS).started()
-    close = driver.send("close")
-    assert 9.9 < close.duration < 14, f"close has waited for {close.duration:.1f} s"
-    driver.wait_for_warning("hung")
-    lab.wait_for_claims(0)
-    assert lab.end_reasons() == ["expired"], "the lease of hanging work was released"
 
 
 @pytest.mark.parametrize("on_error", ["retry", "stop"])

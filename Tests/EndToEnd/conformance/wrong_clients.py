@@ -57,7 +57,7 @@ WRONG_CLIENTS = [
         [
             (RENEWALS, RENEWAL_DEADLINE, "now + RENEWAL_TIMEOUT"),
             (CLAIMS, "answer[0].phase in (Phase.HELD,", "answer[0].phase in (Phase.LOST, Phase.HELD,"),
-            ("_core/tenure.py", "if self.ending(now) is None:", "self._ending.clear()\n        if True:"),
+            ("_core/tenure.py", "if self.ending_for_renewals(now) is None:", "self._ending.clear()\n        if True:"),
         ],
     ),
     WrongClient(
@@ -285,7 +285,7 @@ WRONG_CLIENTS = [
         "rule11_releases_without_a_signal",
         "rule11_work_is_signalled_before_the_release_after_a_result_and_after_an_error",
         "'is_valid': True",
-        [("_core/tenure.py", "self._ending.setdefault(None, Ending(reason, False))", "Ending(reason, False)")],
+        [("_core/tenure.py", "self._end(Ending(reason, False), now)", "return self.ending(now) or Ending(reason, False)")],
     ),
     WrongClient(
         "rule12_keeps_the_lease_after_an_error",

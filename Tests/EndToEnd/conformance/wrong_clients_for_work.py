@@ -77,7 +77,13 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule29_reports_a_hang_at_the_end_of_the_grace",
         "rule29_work_that_returns_at_the_end_of_its_grace_has_not_hung",
         "the work counts as hung",
-        [("_core/hold.py", "self.core.timers.set(self._handle_overdue_work, now + _RETURN_TIMEOUT)", "self._handle_hang(now)")],
+        [
+            (
+                "_core/hold.py",
+                "self.core.timers.set(self._handle_overdue_work, now + _RETURN_TIMEOUT)",
+                "self._handle_overdue_work(now)",
+            )
+        ],
     ),
     WrongClient(
         "rule29_applies_the_loss_policy_at_once",
@@ -87,9 +93,53 @@ WRONG_CLIENTS_FOR_WORK = [
     ),
     WrongClient(
         "rule29_takes_no_grace_for_a_hang",
-        "rule29_work_without_a_grace_hangs_10_seconds_after_a_stop",
+        "rule29_work_without_a_grace_is_overdue_after_10_seconds_and_keeps_its_lease",
         "close has waited for",
         [("_core/hold.py", "now + _STOP_TIMEOUT", "now")],
+    ),
+    WrongClient(
+        "rule29_stops_renewing_for_overdue_work",
+        "rule29_rebalance_waits_for_overdue_work",
+        "two workers have worked on one partition",
+        [("_core/hold.py", "self._keep_overdue_leases(now)", "self._give_up_leases(now)")],
+    ),
+    WrongClient(
+        "rule29_stops_renewing_when_close_returns",
+        "rule29_lease_is_renewed_after_close_until_the_work_returns",
+        "the lease has ended while its work was running",
+        [
+            (
+                "_core/core.py",
+                "del self._closes[ticket]",
+                "del self._closes[ticket]; [self.claims.leave_to_expire(c, now) for a in self._activities for c in a.claims]",
+            )
+        ],
+        case="lead",
+    ),
+    WrongClient(
+        "rule29_gives_up_all_leases_at_a_loss",
+        "rule29_loss_of_one_lease_does_not_end_the_renewals_of_the_others",
+        "the lease has ended while its work was running",
+        [("_core/hold.py", "if self.claims[0].is_left_to_expire:", "if self.loss:")],
+    ),
+    WrongClient(
+        "rule29_forgets_the_progress_timeout_after_the_grace",
+        "rule29_progress_timeout_ends_the_renewals_of_overdue_work",
+        "0 holders",
+        [("_core/hold.py", "self._has_grace_ended = True", "self.core.timers.discard(self._check_progress)")],
+        case="hold",
+    ),
+    WrongClient(
+        "rule29_takes_a_failing_check_for_progress",
+        "rule29_check_and_save_that_fail_are_no_progress",
+        "the expiration in spite of failing checks",
+        [("_lease.py", "raise ending.error(self.name)", "self._record_progress(); raise ending.error(self.name)")],
+    ),
+    WrongClient(
+        "rule29_warns_of_overdue_work_at_a_fixed_interval",
+        "rule29_warning_of_overdue_work_is_repeated_at_growing_intervals",
+        "the intervals of the warning are",
+        [("_core/hold.py", "2 * self._warning_interval", "self._warning_interval")],
     ),
     WrongClient(
         "rule29_delays_the_function_by_default",
@@ -165,7 +215,25 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule31_ignores_the_firing_time",
         "rule31_occurrence_is_named_by_the_latest_firing",
         "the occurrence for",
-        [("_options.py", "if at is None else", "if True else")],
+        [("_options.py", "    if at is None:", "    if True:")],
+    ),
+    WrongClient(
+        "rule31_tolerates_an_early_start_only_with_a_firing_time",
+        "rule31_scheduler_may_fire_early_without_a_firing_time",
+        "an early run has taken the previous occurrence",
+        [("_core/occurrence.py", "local.timestamp() + tolerance(seconds)", "local.timestamp()")],
+    ),
+    WrongClient(
+        "rule31_accepts_a_long_period_without_a_firing_time",
+        "rule31_period_above_an_hour_needs_a_firing_time_and_a_zone",
+        "did not fail with usage",
+        [("_options.py", "period > HOUR and at is None", "False")],
+    ),
+    WrongClient(
+        "rule31_takes_est_for_a_region",
+        "rule31_zone_that_ignores_daylight_saving_time_is_refused",
+        "did not fail with usage",
+        [("_options.py", 'key = check_text(name, "zone")', 'key = {"EST": "America/Panama"}.get(name, name)')],
     ),
     WrongClient(
         "rule31_accepts_a_firing_time_without_a_period",

@@ -61,7 +61,9 @@ def python(_):
 
 
 def golang(_):
-    folders = {path.parent for path in (TOP / "Tools/clients/go").glob("**/*.go")}
+    module = TOP / "Tools/clients/go"
+    # No other module can import a package below `internal`.
+    folders = {path.parent for path in module.glob("**/*.go") if "internal" not in path.relative_to(module).parts}
     return succeed(["go", "run", LISTERS / "list.go", *folders], 600, env=libraries.tool_environment()).splitlines()
 
 

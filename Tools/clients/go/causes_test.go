@@ -210,6 +210,6 @@ func TestUnknownZoneAdvisesNoInstallationIfThereIsZoneData(t *testing.T) {
 	if _, err := time.LoadLocation("Europe/Berlin"); err != nil {
 		t.Skip("the time zones are not installed")
 	}
-	_, err := Job{OncePer: Week, Zone: "Europe/Berlni"}.toJSON(time.Now())
+	_, err := Job{OncePer: Week, At: "Sun 22:00", Zone: "Europe/Berlni"}.toJSON(time.Now())
 	expectCause(t, err, ErrUsage, "Europe/Berlni", "!tzdata")
 }

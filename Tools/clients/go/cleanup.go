@@ -38,15 +38,17 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 	u := &cleanup{done: make(chan struct{}), settled: make(chan struct{})}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.isDrained {
+	if c.isFinishedLocked() {
 		close(u.done)
 		close(u.settled)
 		return u
 	}
-	c.recentCleanups.Add(1)
+	c.recentCleanups[u] = struct{}{}
 	settle := sync.OnceFunc(func() {
 		close(u.settled)
-		c.recentCleanups.Done()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.recentCleanups, u)
 	})
 	timer := time.AfterFunc(cleanupGrace, settle)
 	c.spawn(func() {

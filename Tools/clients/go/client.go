@@ -2,6 +2,7 @@ package leasehold
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/url"
@@ -50,11 +51,14 @@ type Client struct {
 	open        context.Context
 	cancelCalls context.CancelCauseFunc
 	calls       sync.WaitGroup
-	// isDrained is set when Close no longer waits for calls. No cleanup starts afterwards.
-	isDrained bool
-	// recentCleanups counts the cleanups that have neither ended nor used up cleanupGrace.
-	recentCleanups sync.WaitGroup
-	// running ends after the calls and their cleanups, and stops the goroutines in background.
+	// drained ends when Close no longer waits for calls.
+	drained     context.Context
+	markDrained context.CancelFunc
+	// workCalls counts the calls that run work under leases. Their renewals and releases can outlast Close.
+	workCalls int
+	// recentCleanups has the cleanups that have neither ended nor used up cleanupGrace.
+	recentCleanups map[*cleanup]struct{}
+	// running ends after Close, the work and their cleanups, and stops the goroutines in background.
 	running    context.Context
 	stop       context.CancelFunc
 	background sync.WaitGroup
@@ -101,9 +105,11 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 		pollSlots:      make(semaphore, maxPolls),
 		firstPollSlots: make(semaphore, maxFirstPolls),
 		waiters:        &waitQueues{byName: map[string][]*queuedClaim{}},
+		recentCleanups: map[*cleanup]struct{}{},
 	}
 	c.ids.Store(newRequestIDs())
 	c.open, c.cancelCalls = context.WithCancelCause(context.Background())
+	c.drained, c.markDrained = context.WithCancel(context.Background())
 	c.running, c.stop = context.WithCancel(context.Background())
 	pools := 1
 	if c.hasLoneEndpoint() {
@@ -137,30 +143,74 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 func (c *Client) hasLoneEndpoint() bool { return len(c.config.Endpoints) == 1 }
 
 // Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace plus 1 s,
-// or for 10 s without a grace. Then it waits at most 1 s for the releases. The lease of work that hangs is not
-// released. Later calls fail with [ErrStopped].
+// or for 10 s without a grace. Then it waits at most 1 s for the releases. Later calls fail with [ErrStopped].
 //
-// Work must write "go client.Close()", or it would wait for itself until it hangs. Close can be called more than once,
-// and always returns nil.
+// If work is overdue, Close returns without it. Its lease is still renewed, and is released when the work returns. The
+// last call that returns then ends the goroutines and connections of the client.
+//
+// Work must write "go client.Close()", or it would wait for itself until it is overdue. Close can be called more than
+// once, and always returns nil.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	c.cancelCalls(newError(ErrStopped, "the client was closed"))
 	c.mu.Unlock()
 	c.calls.Wait()
 	c.mu.Lock()
-	c.isDrained = true
+	c.markDrained()
 	c.mu.Unlock()
-	c.recentCleanups.Wait()
-	c.stop()
-	c.background.Wait()
-	for _, e := range c.endpoints {
-		e.closeIdleConnections()
-	}
-	c.log.flush()
+	c.finishClosing()
 	return nil
 }
 
-// begin starts a call for which Close waits, at most until its work hangs. Close also cancels the
+// isFinishedLocked reports whether the client is closed and runs no work. That is final, and no cleanup starts then.
+func (c *Client) isFinishedLocked() bool { return c.drained.Err() != nil && c.workCalls == 0 }
+
+// finishClosing gives the cleanups their grace. Unless work is overdue, it then ends all goroutines and connections.
+func (c *Client) finishClosing() {
+	c.mu.Lock()
+	isFinished := c.isFinishedLocked()
+	cleanups := slices.Collect(maps.Keys(c.recentCleanups))
+	c.mu.Unlock()
+	for _, u := range cleanups {
+		<-u.settled
+	}
+	if isFinished {
+		c.stop()
+		c.background.Wait()
+		for _, e := range c.endpoints {
+			e.closeIdleConnections()
+		}
+	}
+	c.log.flush()
+}
+
+// beginWork is like begin for a call that runs work under leases. Even after Close, the client goes on renewing and
+// releasing until end is called. The caller must call end exactly once.
+func (c *Client) beginWork(parent context.Context, spec *claimSpec) (ctx context.Context, end func(), err error) {
+	ctx, endCall, err := c.begin(parent, spec.stopTimeout())
+	if err != nil {
+		return nil, nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open.Err() != nil {
+		endCall()
+		return nil, nil, context.Cause(c.open)
+	}
+	c.workCalls++
+	return ctx, func() {
+		c.mu.Lock()
+		c.workCalls--
+		isFinished := c.isFinishedLocked()
+		c.mu.Unlock()
+		endCall()
+		if isFinished {
+			c.finishClosing()
+		}
+	}, nil
+}
+
+// begin starts a call for which Close waits, at most until its work is overdue. Close also cancels the
 // returned context. The caller must call end at least once.
 func (c *Client) begin(parent context.Context, stopTimeout time.Duration) (ctx context.Context, end func(), err error) {
 	c.mu.Lock()

@@ -56,6 +56,8 @@ type Config struct {
 	IgnoreEnvironment bool
 
 	hasDefaultEndpoints, hasURLs bool
+	// implicitEndpoints is the list from the environment, or the default one. It is empty if the program names endpoints.
+	implicitEndpoints string
 	// asWritten has the entries of the form HOST:PORT, by the host and port of their URLs.
 	asWritten map[string]string
 	// identity reads TLSFolder and CredentialFile. Each client creates its own.
@@ -78,6 +80,7 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	if len(c.Endpoints) == 0 {
 		list = getenv("LEASEHOLD_ENDPOINTS")
 		list, c.hasDefaultEndpoints = cmp.Or(list, defaultEndpoints), list == ""
+		c.implicitEndpoints = list
 	}
 	var err error
 	if c.Endpoints, err = httpURLs(list, c.TLSFolder != ""); err != nil {

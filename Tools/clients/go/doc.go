@@ -8,8 +8,8 @@
 //
 // The end of the caller's context, [Client.Close] and the move of a partition are orderly stops. They close the channel
 // Stopping of the [Lease], and cancel the context of the work. With Options.Grace, they cancel it only after that time,
-// so that the work can finish a step. The lease is held until the work returns or hangs. So the context of the work has
-// the values of the caller's context, but not its deadline.
+// so that the work can finish a step. The lease is held until the work returns. So the context of the work has the
+// values of the caller's context, but not its deadline.
 //
 // # When a lease is lost
 //
@@ -18,9 +18,14 @@
 // each step that must not run twice. A process can be paused after any check, so also pass the token to the resource
 // that the lease protects. A [LossPolicy] can end the process at the loss.
 //
-// Work hangs if it outlasts Options.ProgressTimeout, or if it has not returned 1 s after the end of its grace. Without
-// a grace, it hangs 10 s after an orderly stop. A hang is a loss with the reason "hung". The lease is no longer
-// renewed, and is not released while the work runs.
+// # When work hangs
+//
+// Work is overdue if it has not returned 1 s after the end of its grace, or 10 s after an orderly stop without a grace.
+// The work and its call then see a loss with the reason "hung", and the [LossPolicy] applies. But the client logs a
+// warning and keeps renewing the lease, even after [Client.Close], so that no other holder starts beside the work.
+//
+// Only Options.ProgressTimeout gives up on running work. That is also a loss with the reason "hung", and it ends the
+// renewals. In both cases, the lease is released when the work returns.
 //
 // # Errors
 //

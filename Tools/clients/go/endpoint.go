@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"leasehold.invalid/leasehold/internal/testservers"
 )
 
 const (
@@ -34,6 +36,8 @@ type endpoint struct {
 	baseURL        string
 	credentialFile string
 	identity       *identity
+	// implicitEndpoints is that of the Config.
+	implicitEndpoints string
 	// isURL says that the user has written a URL, and not HOST[:PORT[:HTTP_PORT]].
 	isURL bool
 	// asWritten has the port of an entry HOST:PORT, or is nil. The user may have given the HTTP port by mistake.
@@ -83,11 +87,12 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		return conn, nil
 	}
 	return &endpoint{
-		url:            u,
-		baseURL:        u.String() + "/leasehold/v1/",
-		credentialFile: config.CredentialFile,
-		identity:       config.identity,
-		isURL:          config.hasURLs,
+		url:               u,
+		baseURL:           u.String() + "/leasehold/v1/",
+		credentialFile:    config.CredentialFile,
+		identity:          config.identity,
+		isURL:             config.hasURLs,
+		implicitEndpoints: config.implicitEndpoints,
 		transport: &http.Transport{
 			DialContext:            connect,
 			DialTLSContext:         connect,
@@ -122,6 +127,10 @@ type message struct {
 
 // open sends a message, and reads the header of the response. The caller closes its body.
 func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error) {
+	if e.implicitEndpoints != "" && testservers.Excludes(e.implicitEndpoints) {
+		return nil, newError(ErrUsage, "a test server is running, so this client does not use %s, which it has from the "+
+			"environment or by default; use Server.Client, or create the client with Server.Config", e.url)
+	}
 	req, err := http.NewRequestWithContext(ctx, m.method, e.baseURL+m.path, bytes.NewReader(m.body))
 	if err != nil {
 		return nil, newError(ErrUsage, "cannot make a request for %s: %v", e.url, err)

@@ -44,6 +44,20 @@ func (p Period) length() time.Duration {
 	return 0
 }
 
+// tolerance returns how long before its firing a run may start, because the clock of a scheduler can be ahead.
+func (p Period) tolerance() time.Duration { return min(p.length()/10, maxEarlyStart) }
+
+// exampleFiring returns a valid value of Job.At.
+func (p Period) exampleFiring() string {
+	switch {
+	case p == Month:
+		return "28 22:00"
+	case p.length() > day:
+		return "Sun 22:00"
+	}
+	return "22:00"
+}
+
 // occurrence names the period around a local time. It never converts one back, because that can be ambiguous.
 func (p Period) occurrence(local time.Time) string {
 	length := p.length()
@@ -73,10 +87,11 @@ type Job struct {
 	// a part of a day, give any one of its firings. A day that a month lacks means its last day.
 	//
 	// A run then belongs to the latest firing, so a retry on the next morning does not replace the run of that evening.
-	// A run may start early by a tenth of the period, and at most a minute. Without At, a run belongs to the period in
-	// which it starts.
+	// A period above an hour needs At. Without At, a run belongs to the period in which it starts. In both cases, a run
+	// may start early by a tenth of the period, and at most a minute.
 	At string
 	// Zone is the time zone of the scheduler, such as "Europe/Berlin". At needs it. Without At, the default is UTC.
+	// "EST" and "MST" are refused, because they have no daylight saving time.
 	Zone string
 	// OnceFor names the occurrence in up to 64 bytes, such as "2026-Q4".
 	OnceFor string
@@ -171,19 +186,20 @@ func (j Job) toJSON(now time.Time) (jobJSON, error) {
 		return body, nil
 	case j.At != "" && j.Zone == "":
 		return body, newError(ErrUsage, "at needs zone: name the time zone of your scheduler, such as UTC or Europe/Berlin")
+	case j.At == "" && j.OncePer.length() > time.Hour:
+		// A firing near the start of a period could fall into the period before it, and would be skipped.
+		return body, newError(ErrUsage, "a period above an hour needs Job.At and Job.Zone, or a run could be skipped; "+
+			"say when your scheduler fires, such as At: %q, Zone: %q", j.OncePer.exampleFiring(), cmp.Or(j.Zone, "Europe/Berlin"))
 	case j.OncePer.length() == 0:
 		return body, newError(ErrUsage, "the period %s does not fit the calendar; use whole minutes that divide a day, Week or Month", j.OncePer)
 	}
-	zone, err := time.LoadLocation(j.Zone)
-	// Machines can disagree about their local zone.
-	if err != nil || j.Zone == "Local" || j.Zone == "localtime" {
-		advice := "use a name such as Europe/Berlin"
-		if _, err := time.LoadLocation("Europe/Berlin"); err != nil {
-			advice = "this machine has no zone data, so install tzdata, or import time/tzdata"
-		}
-		return body, newError(ErrUsage, "the time zone %q is unknown; %s", j.Zone, advice)
+	zone, err := loadZone(j.Zone)
+	if err != nil {
+		return body, err
 	}
-	if now = now.In(zone); j.At != "" {
+	if now = now.In(zone); j.At == "" {
+		now = now.Add(j.OncePer.tolerance())
+	} else {
 		schedule, isValid := parseSchedule(j.OncePer, j.At)
 		if !isValid {
 			return body, newError(ErrUsage, `the firing time %q does not fit the period; write "22:00" for a day or less, `+

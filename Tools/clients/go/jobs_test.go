@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -38,12 +39,30 @@ func TestOccurrencesMatchTheSharedVectors(t *testing.T) {
 
 func TestInvalidJobsAreRefused(t *testing.T) {
 	for _, job := range []Job{
-		{}, {OncePer: Day, OnceFor: "a"}, {OnceFor: "a", Zone: "UTC"}, {OncePer: Day, Zone: "Local"}, {OnceFor: "\xff"},
+		{}, {OncePer: Day, OnceFor: "a"}, {OnceFor: "a", Zone: "UTC"}, {OncePer: Day, At: "22:00", Zone: "Local"}, {OnceFor: "\xff"},
 		{OncePer: Day, MaxAttempts: -1}, {OnceFor: "a", At: "22:00"}, {OncePer: Day, At: "22:00"},
 		{OncePer: Day, At: "22:00\n", Zone: "UTC"}, {OncePer: Month, At: "001 22:00", Zone: "UTC"},
 	} {
 		if _, err := job.toJSON(time.Time{}); codeOf(err) != ErrUsage {
 			t.Errorf("%+v: got %v", job, err)
+		}
+	}
+}
+
+func TestErrorOfAScheduleSaysWhatToWrite(t *testing.T) {
+	for _, test := range []struct {
+		job  Job
+		want string
+	}{
+		{Job{OncePer: Every(90 * time.Minute)}, `At: "22:00", Zone: "Europe/Berlin"`},
+		{Job{OncePer: Day, Zone: "UTC"}, `At: "22:00", Zone: "UTC"`},
+		{Job{OncePer: Week}, `At: "Sun 22:00"`},
+		{Job{OncePer: Month}, `At: "28 22:00"`},
+		{Job{OncePer: Day, At: "22:00", Zone: "EST"}, "America/New_York"},
+		{Job{OncePer: Every(time.Hour), Zone: "mst"}, "America/Denver, or America/Phoenix"},
+	} {
+		if _, err := test.job.toJSON(time.Time{}); codeOf(err) != ErrUsage || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%+v: got %v", test.job, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (c *Client) Lead(ctx context.Context, name string, options LeadOptions, wor
 		return err
 	}
 	caller := ctx
-	ctx, end, err := c.begin(ctx, spec.stopTimeout())
+	ctx, end, err := c.beginWork(ctx, spec)
 	if err != nil {
 		return err
 	}

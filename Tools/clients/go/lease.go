@@ -21,7 +21,7 @@ type Lease interface {
 
 	// Check returns nil while the lease is held, also in an orderly stop. Afterwards it returns an [Error] with the code
 	// [ErrLost]. It reads the clock and sends no request, so it is cheap, and notices at once that the process was
-	// paused. It counts as progress of the work.
+	// paused. If it succeeds, it counts as progress of the work.
 	Check() error
 
 	// ValidFor returns how long the lease stays valid without another renewal, or 0 if it has ended.
@@ -33,7 +33,8 @@ type Lease interface {
 	// To sleep between two polls, select on this channel and on [time.After]. That does not count as progress.
 	Stopping() <-chan struct{}
 
-	// Lost returns a channel that is closed at a loss, and at the end of a grace. A release or a transfer is no loss.
+	// Lost returns a channel that is closed at a loss, at the end of a grace, and when the work is overdue. A release or
+	// a transfer is no loss.
 	Lost() <-chan struct{}
 
 	// Record returns the record as of the grant, or of the last Save or Reload. It sends no request.
@@ -41,7 +42,7 @@ type Lease interface {
 
 	// Save writes the record of the lease. It fails with [ErrLost] if the lease has ended, so it never overwrites the
 	// record of a later holder. It retries through an outage while the lease is valid, for one TTL at most. Concurrent
-	// saves take turns. It counts as progress of the work. After [ErrLost], the next holder may find either record.
+	// saves take turns. It counts as progress, as Check does. After [ErrLost], the next holder may find either record.
 	//
 	// To save after the work was interrupted, pass [context.WithoutCancel]. If the lease has several holders, Save fails
 	// with [ErrVersionMismatch] after another one has written: call Reload, and save again.

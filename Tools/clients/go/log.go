@@ -20,6 +20,7 @@ const (
 	relayInterval, maxRelayedBytes = time.Hour, 500
 )
 
+// A logEntry without a message only marks a place in the queue.
 type logEntry struct {
 	slog.Record
 	// written, if set, is closed when the handler has returned.
@@ -43,10 +44,12 @@ func startLogQueue(ctx context.Context, logger *slog.Logger) *logQueue {
 		for ctx.Err() == nil || len(q.records) > 0 {
 			select {
 			case record := <-q.records:
-				if count := q.dropped.Swap(0); count > 0 {
-					record.Add("dropped_messages", count)
+				if record.Message != "" {
+					if count := q.dropped.Swap(0); count > 0 {
+						record.Add("dropped_messages", count)
+					}
+					writeRecord(logger, record.Record)
 				}
-				writeRecord(logger, record.Record)
 				if record.written != nil {
 					close(record.written)
 				}
@@ -121,8 +124,15 @@ func (l *standbyLog) warn(q *logQueue, message, name string, err error) {
 
 func (l *standbyLog) recordSuccess() { l.code = "" }
 
+// flush waits briefly until the handler has got all messages so far.
 func (q *logQueue) flush() {
+	written := make(chan struct{})
 	select {
+	case q.records <- logEntry{written: written}:
+	default:
+	}
+	select {
+	case <-written:
 	case <-q.done:
 	case <-time.After(logFlushTimeout):
 	}

@@ -49,11 +49,11 @@ type Options struct {
 	// LockDelay is how long the lease stays blocked for others after it has expired. It is at most 24 h.
 	LockDelay time.Duration
 	// Grace is how long work may run after an orderly stop before its context is cancelled. Then the lease is
-	// unusable, and the work hangs unless it returns within 1 s. By default, there is no grace: the context is cancelled
-	// at once, and the work hangs if it has not returned after 10 s.
+	// unusable, and the work is overdue unless it returns within 1 s. By default, there is no grace: the context is
+	// cancelled at once, and the work is overdue after 10 s. Overdue work sees a loss, but its lease is still renewed.
 	Grace time.Duration
-	// ProgressTimeout is how long work may run without calling Check or Save on its lease. Then it hangs. By default,
-	// there is no limit.
+	// ProgressTimeout is how long work may run without calling Check or Save on a usable lease. Then the lease is no
+	// longer renewed, even if the work is overdue or the client is closed. By default, it is renewed until the work returns.
 	ProgressTimeout time.Duration
 	// OnLoss says what else happens at a loss. The context of the work is always cancelled.
 	OnLoss LossPolicy
@@ -153,7 +153,7 @@ func (o Options) withDefaults(names ...string) (Options, error) {
 	)
 }
 
-// stopTimeout returns the time from a stop until the work hangs.
+// stopTimeout returns the time from a stop until the work is overdue.
 func (o Options) stopTimeout() time.Duration {
 	if o.Grace == 0 {
 		return returnTimeout

@@ -46,7 +46,7 @@ func (c *Client) RunPartitions(ctx context.Context, group string, count int, opt
 		return newError(ErrUsage, "a group has 1 to %d partitions, not %d", maxPartitions, count)
 	}
 	caller := ctx
-	ctx, end, err := c.begin(ctx, spec.stopTimeout())
+	ctx, end, err := c.beginWork(ctx, spec)
 	if err != nil {
 		return err
 	}

@@ -29,8 +29,11 @@ func (l *tenure) Record() Record {
 }
 
 func (l *tenure) Save(ctx context.Context, content []byte) error {
-	l.supervisor.recordProgress()
-	defer l.supervisor.recordProgress()
+	// The start and the end of a save count as progress, unless the work can no longer use the lease.
+	if err := l.Check(); err != nil {
+		return err
+	}
+	defer l.Check()
 	deadline := time.Now().Add(l.ttl)
 	return l.inTurn(ctx, l.saveTurn, func(ctx context.Context) error { return l.save(ctx, bytes.Clone(content), deadline) })
 }

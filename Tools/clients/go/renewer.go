@@ -61,7 +61,9 @@ type renewal struct {
 	// wakeAt is when the renewal is due, and while it is in flight, the deadline.
 	wakeAt, deadline      instant
 	isInFlight, isRemoved bool
-	index                 int // in the queue, or -1
+	// isStopped says that the claim only waits for its deadline.
+	isStopped bool
+	index     int // in the queue, or -1
 }
 
 // A renewer renews the claims of a client together, and notices when they expire. Each event costs O(log n).
@@ -84,6 +86,9 @@ func (r *renewer) schedule(entry *renewal, dueAt, deadline instant) {
 	if entry.isRemoved {
 		return
 	}
+	if entry.isStopped {
+		dueAt = deadline
+	}
 	entry.wakeAt, entry.deadline, entry.isInFlight = min(dueAt, deadline), deadline, false
 	if entry.index < 0 {
 		heap.Push(&r.queue, entry)
@@ -92,6 +97,17 @@ func (r *renewer) schedule(entry *renewal, dueAt, deadline instant) {
 	}
 	if r.sleepsUntil == 0 || entry.wakeAt < r.sleepsUntil {
 		notify(r.wake)
+	}
+}
+
+// stopRenewing starts no further renewal of a claim, but still calls expire at the deadline.
+func (r *renewer) stopRenewing(entry *renewal) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	entry.isStopped = true
+	if entry.index >= 0 {
+		entry.wakeAt = entry.deadline
+		heap.Fix(&r.queue, entry.index)
 	}
 }
 
@@ -135,7 +151,7 @@ func (r *renewer) takeDue(now instant) (due, expired []*renewal, deadline, sleep
 	for len(r.queue) > 0 {
 		entry := r.queue[0]
 		// Claims that are due soon join in, so that many claims share few requests.
-		joins := len(due) > 0 && !entry.isInFlight && entry.wakeAt <= now+entry.ttl/12
+		joins := len(due) > 0 && !entry.isInFlight && !entry.isStopped && entry.wakeAt <= now+entry.ttl/12
 		if entry.wakeAt > now && !joins {
 			sleepsUntil = min(entry.wakeAt, now+resumeCheckInterval)
 			break

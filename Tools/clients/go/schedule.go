@@ -18,6 +18,30 @@ const (
 
 var firingPattern = regexp.MustCompile(`^(?:(\w{1,3}) )?([01]?\d|2[0-3]):([0-5]\d)$`)
 
+// regionsOfFixedZones has the zones that look like a region with daylight saving time, but have a fixed offset.
+var regionsOfFixedZones = map[string]string{
+	"EST": "America/New_York",
+	"MST": "America/Denver, or America/Phoenix for Arizona",
+}
+
+// loadZone returns the time zone of a job. The empty name means UTC.
+func loadZone(name string) (*time.Location, error) {
+	// Some file systems ignore the case of a name.
+	if region, isFixed := regionsOfFixedZones[strings.ToUpper(name)]; isFixed {
+		return nil, newError(ErrUsage, "the time zone %q has no daylight saving time; name the region, such as %s", name, region)
+	}
+	zone, err := time.LoadLocation(name)
+	// Machines can disagree about their local zone.
+	if err != nil || name == "Local" || name == "localtime" {
+		advice := "use a name such as Europe/Berlin"
+		if _, err := time.LoadLocation("Europe/Berlin"); err != nil {
+			advice = "this machine has no zone data, so install tzdata, or import time/tzdata"
+		}
+		return nil, newError(ErrUsage, "the time zone %q is unknown; %s", name, advice)
+	}
+	return zone, nil
+}
+
 // A schedule fires once in each period.
 type schedule struct {
 	period Period
@@ -63,7 +87,7 @@ func (s schedule) latest(local time.Time) time.Time {
 
 // firing returns the firing that a run belongs to, in a fixed zone. now is in the zone of the job.
 func (s schedule) firing(now time.Time) time.Time {
-	t := now.Truncate(time.Second).Add(min(s.period.length()/10, maxEarlyStart))
+	t := now.Truncate(time.Second).Add(s.period.tolerance())
 	earlier := t.Add(-maxZoneShift)
 	_, offset := t.Zone()
 	_, oldOffset := earlier.Zone()

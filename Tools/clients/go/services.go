@@ -41,7 +41,7 @@ func (c *Client) Register(ctx context.Context, service string, options RegisterO
 
 	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: claim.Value}
 	workCtx, cancelWork := context.WithCancelCause(ctx)
-	memberCtx, leave := untilDone(context.WithoutCancel(ctx), c.running)
+	memberCtx, leave := untilDone(context.WithoutCancel(ctx), c.drained)
 	refusal := make(chan error, 1)
 	go func() {
 		err := c.stayRegistered(memberCtx, service, claim, registration)

@@ -19,6 +19,8 @@ const (
 	lostExitStatus = 79
 	// actionTimeout limits the wait for the action of a loss policy, because that action may wait for the call.
 	actionTimeout = time.Second
+	// The range of times between two warnings of overdue work.
+	minOverdueLogGap, maxOverdueLogGap = 10 * time.Second, time.Hour
 )
 
 // ExitProcess is an action for a [LossPolicy]. It ends the process with the status 79, and runs no deferred functions.
@@ -103,9 +105,15 @@ func (s *supervisor) run(work workFunc) error {
 // monitor applies the grace, the progress timeout and the loss policy until the work has returned.
 func (s *supervisor) monitor(returned <-chan struct{}) {
 	var (
-		stopping, losses               = s.stopping.Done(), s.losses
-		grace, hang, progress, overdue <-chan time.Time
-		loss                           *Error
+		stopping, losses                             = s.stopping.Done(), s.losses
+		grace, hang, progress, policyDelay, reminder <-chan time.Time
+		loss                                         *Error
+		stoppedAt                                    time.Time
+		reminderGap                                  = minOverdueLogGap
+		// isInLastSecond lasts from the end of the grace until the work hangs.
+		isInLastSecond bool
+		// isOverdue says that the work has hung with a lease that was still renewed.
+		isOverdue bool
 	)
 	if s.spec.ProgressTimeout > 0 {
 		progress = time.After(s.spec.ProgressTimeout)
@@ -116,6 +124,7 @@ func (s *supervisor) monitor(returned <-chan struct{}) {
 			return
 		case <-stopping:
 			stopping = nil
+			stoppedAt = time.Now()
 			if s.spec.Grace > 0 {
 				grace = time.After(s.spec.Grace)
 			} else {
@@ -129,21 +138,36 @@ func (s *supervisor) monitor(returned <-chan struct{}) {
 			for _, lease := range s.leases {
 				lease.interrupt()
 			}
+			isInLastSecond = true
 			hang = time.After(returnTimeoutAfterGrace)
 		case <-hang:
-			s.handleHang()
+			isInLastSecond = false
+			for _, lease := range s.leases {
+				s.reportHang(lease.markOverdue())
+			}
+			if isOverdue = s.warnOfOverdueWork(stoppedAt); isOverdue {
+				reminder = time.After(reminderGap)
+			}
+		case <-reminder:
+			if s.warnOfOverdueWork(stoppedAt) {
+				reminderGap = min(2*reminderGap, maxOverdueLogGap)
+				reminder = time.After(reminderGap)
+			}
 		case <-progress:
 			if idle := s.client.now() - instant(s.progressAt.Load()); idle < s.spec.ProgressTimeout {
 				progress = time.After(s.spec.ProgressTimeout - idle)
-			} else if !slices.ContainsFunc(s.leases, func(lease *tenure) bool { return lease.err() != nil }) {
-				s.handleHang() // After a loss, only the grace counts: the whole process may have been paused.
+			} else {
+				s.handleProgressTimeout(isInLastSecond)
 			}
 		case loss = <-losses:
-			losses, overdue = nil, time.After(cmp.Or(s.spec.OnLoss.After, returnTimeout))
+			losses = nil
+			policyDelay = time.After(cmp.Or(s.spec.OnLoss.After, returnTimeout))
 			go s.applyImmediatePolicy(loss)
-		case <-overdue:
+		case <-policyDelay:
 			go s.callLossAction(loss)
-			s.client.log.warn("the work is still running after a loss", "name", loss.Name, "reason", loss.Reason)
+			if hasOwnWarning := isOverdue && loss.isHang(); !hasOwnWarning {
+				s.client.log.warn("the work is still running after a loss", "name", loss.Name, "reason", loss.Reason)
+			}
 		}
 	}
 }
@@ -182,13 +206,45 @@ func (s *supervisor) callLossAction(loss *Error) {
 	}
 }
 
-// handleHang ends the renewals. The leases are released only when the work has returned.
-func (s *supervisor) handleHang() {
+// handleProgressTimeout ends the renewals. The leases are released only when the work has returned.
+func (s *supervisor) handleProgressTimeout(isInLastSecond bool) {
+	if isInLastSecond {
+		// The work still has that second to return without a hang.
+		for _, lease := range s.leases {
+			lease.giveUp()
+		}
+		return
+	}
+	// After a loss, only a late return counts as a hang, because the whole process may have been paused.
+	hasEnded := slices.ContainsFunc(s.leases, func(lease *tenure) bool { return lease.err() != nil })
 	for _, lease := range s.leases {
-		if loss := lease.end(reasonHung, true); s.spec.onHang != nil {
-			s.spec.onHang(loss)
+		if loss := lease.end(reasonHung, true); !hasEnded {
+			s.reportHang(loss)
 		}
 	}
+}
+
+func (s *supervisor) reportHang(loss *Error) {
+	if s.spec.onHang != nil {
+		s.spec.onHang(loss)
+	}
+}
+
+// warnOfOverdueWork logs a warning for each lease that is still renewed, and reports whether there is one.
+func (s *supervisor) warnOfOverdueWork(stoppedAt time.Time) (hasWarned bool) {
+	advice := "; set ProgressTimeout to give up on such work"
+	if s.spec.ProgressTimeout > 0 {
+		advice = " or its ProgressTimeout ends"
+	}
+	message := fmt.Sprintf("the work is overdue: it has not returned %v after it was asked to stop; "+
+		"the lease is renewed until it returns%s", time.Since(stoppedAt).Round(time.Second), advice)
+	for _, lease := range s.leases {
+		if lease.isHeld() {
+			s.client.log.warn(message, "name", lease.Name(), "token", lease.token)
+			hasWarned = true
+		}
+	}
+	return hasWarned
 }
 
 // heldLeasesKey is the key under which the context of work has its leases, and those of all surrounding calls.
@@ -198,6 +254,6 @@ type heldLeasesKey struct{}
 func callerHolds(ctx context.Context, cluster, name string) bool {
 	held, _ := ctx.Value(heldLeasesKey{}).([]*tenure)
 	return slices.ContainsFunc(held, func(lease *tenure) bool {
-		return lease.cluster == cluster && lease.Name() == name && lease.err() == nil
+		return lease.cluster == cluster && lease.Name() == name && lease.isHeld()
 	})
 }

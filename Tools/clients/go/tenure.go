@@ -31,9 +31,12 @@ type tenure struct {
 	mu         sync.Mutex
 	validUntil instant
 	diagnosis  diagnosis
-	// ending is set once, at the loss or when the work has returned.
+	// ending is set once, when the client no longer holds the lease: at a loss, or when the work has returned.
 	ending *Error
-	isLost bool
+	// loss is the first loss that the work has seen. Overdue work sees one before the ending, so its lease is renewed.
+	loss *Error
+	// isGivenUp says that the progress timeout has ended the renewals in the second after the grace.
+	isGivenUp bool
 	// interruption is set at the end of a grace. The work can no longer use the lease, which is still held and renewed.
 	interruption *Error
 	record       Record
@@ -52,8 +55,11 @@ func (l *tenure) Stopping() <-chan struct{} {
 }
 
 func (l *tenure) Check() error {
-	l.supervisor.recordProgress()
-	return l.err()
+	err := l.err()
+	if err == nil {
+		l.supervisor.recordProgress()
+	}
+	return err
 }
 
 // err is like Check, but does not count as progress.
@@ -156,10 +162,18 @@ func (l *tenure) validity() (time.Duration, *Error) {
 func (l *tenure) validityLocked() (time.Duration, *Error) {
 	now := l.client.now()
 	l.expireLocked(now)
-	if err := cmp.Or(l.ending, l.interruption); err != nil {
+	if err := cmp.Or(l.loss, l.ending, l.interruption); err != nil {
 		return 0, err
 	}
 	return l.validUntil - now, nil
+}
+
+// isHeld reports whether the client still holds the lease, even if the work can no longer use it.
+func (l *tenure) isHeld() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expireLocked(l.client.now())
+	return l.ending == nil
 }
 
 // interrupt shows the work a loss at the end of its grace. The loss counts only if the work does not return in time.
@@ -173,6 +187,28 @@ func (l *tenure) interrupt() {
 	close(l.lost)
 	l.supervisor.interrupt(l.interruption)
 	l.cancelHeld(l.interruption)
+}
+
+// markOverdue shows a loss to work that has not returned in time. The renewals continue, because the next holder must
+// not start beside that work (rule 29). It returns the first loss, or nil.
+func (l *tenure) markOverdue() *Error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expireLocked(l.client.now())
+	if hang := lostError(l.Name(), reasonHung); l.isGivenUp {
+		l.endLocked(hang, true)
+	} else if l.ending == nil {
+		l.showLossLocked(hang)
+	}
+	return l.loss
+}
+
+// giveUp ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends.
+func (l *tenure) giveUp() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.isGivenUp = true
+	l.client.renewer.stopRenewing(l.renewal)
 }
 
 // extend records a renewal, unless it comes too late. It returns the end of the validity, which is at most one TTL
@@ -190,19 +226,21 @@ func (l *tenure) extend(validUntil instant) instant {
 	return l.validUntil
 }
 
-// end ends the tenure, unless it has ended before. It returns the loss, if the first ending was one.
+// end ends the tenure, unless it has ended before. It returns the first loss, or nil.
 func (l *tenure) end(reason string, isLoss bool) *Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expireLocked(l.client.now())
-	if l.endLocked(lostError(l.claim.Name, reason), isLoss); l.isLost {
-		return l.ending
-	}
-	return nil
+	l.endLocked(lostError(l.claim.Name, reason), isLoss)
+	return l.loss
 }
 
 func (l *tenure) expireLocked(now instant) {
-	if now >= l.validUntil && l.ending == nil {
+	switch {
+	case now < l.validUntil || l.ending != nil:
+	case l.isGivenUp:
+		l.endLocked(lostError(l.claim.Name, reasonHung), true)
+	default:
 		l.endLocked(l.diagnosis.expiration(l.claim.Name, l.ttl, now), true)
 	}
 }
@@ -212,17 +250,27 @@ func (l *tenure) endLocked(ending *Error, isLoss bool) {
 	if l.ending != nil {
 		return
 	}
-	l.ending, l.isLost = ending, isLoss
+	l.ending = ending
 	if isLoss {
-		if l.interruption == nil {
-			close(l.lost)
-		}
-		l.supervisor.handleLoss(ending)
+		l.showLossLocked(ending)
 		l.logLoss(ending)
 	}
 	l.cancelHeld(ending)
 	l.client.renewer.remove(l.renewal)
 	l.client.renewer.leaseCount.Add(-1)
+}
+
+// showLossLocked makes the lease unusable, and signals the work. Only the first loss does that.
+func (l *tenure) showLossLocked(loss *Error) {
+	if l.loss != nil {
+		return
+	}
+	l.loss = loss
+	if l.interruption == nil {
+		close(l.lost)
+	}
+	l.supervisor.handleLoss(loss)
+	l.cancelHeld(loss)
 }
 
 func (l *tenure) logLoss(loss *Error) {

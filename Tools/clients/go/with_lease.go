@@ -55,7 +55,7 @@ func (c *Client) WithLeases(ctx context.Context, names []string, options Options
 
 // runOnce is a call whose work never runs again.
 func (c *Client) runOnce(ctx context.Context, names []string, spec *claimSpec, work workFunc) error {
-	ctx, end, err := c.begin(ctx, spec.stopTimeout())
+	ctx, end, err := c.beginWork(ctx, spec)
 	if err != nil {
 		return err
 	}

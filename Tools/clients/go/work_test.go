@@ -32,7 +32,7 @@ func TestEachCallPassesOnItsOptions(t *testing.T) {
 		expectFieldsChecked(t, func(o PartitionOptions) error { return c.RunPartitions(ctx, "x", 1, o, nil) })
 		expectFieldsChecked(t, func(o RegisterOptions) error { return c.Register(ctx, "x", o, nil) })
 		expectFieldsChecked(t, func(o AcquireOptions) error { _, err := c.Acquire(ctx, "x", o); return err })
-		expectFieldsChecked(t, func(o JobOptions) error { _, err := c.RunJob(ctx, "x", Job{OncePer: Day}, o, nil); return err })
+		expectFieldsChecked(t, func(o JobOptions) error { _, err := c.RunJob(ctx, "x", Job{OnceFor: "once"}, o, nil); return err })
 		expect(t, "acquires", len(f.received("acquire")), 0)
 	})
 }
@@ -114,7 +114,7 @@ func TestWorkThatReturnsWithinASecondAfterItsGraceHasNotHung(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("record", fakeReply{})
 		options := JobOptions{Grace: 4500 * time.Millisecond, OnLoss: LossPolicy{Action: func(*Error) { t.Error("the action was called") }}}
-		_, err := c.RunJob(t.Context(), "x", Job{OncePer: Day}, options, func(ctx context.Context, lease Lease) error {
+		_, err := c.RunJob(t.Context(), "x", Job{OnceFor: "once"}, options, func(ctx context.Context, lease Lease) error {
 			go c.Close()
 			expectError(t, lease.Save(context.WithoutCancel(ctx), nil), ErrLost)
 			expect(t, "end of the save", f.elapsed(), options.Grace)
@@ -154,15 +154,6 @@ func TestEndOfTheValidityInTheSecondAfterTheGraceIsALossAtOnce(t *testing.T) {
 			return nil
 		})
 		expect(t, "reason", endReason(err), "expired_locally")
-	})
-}
-
-func TestCloseFromTheWorkEndsAtTheHangAndReleasesNothing(t *testing.T) {
-	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
-		err := c.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error { return c.Close() })
-		expect(t, "reason", endReason(err), "hung")
-		expect(t, "time", f.elapsed().Truncate(time.Second), returnTimeout)
-		expect(t, "releases", len(f.received("release")), 0)
 	})
 }
 
@@ -227,7 +218,7 @@ func TestOnlyAnUndisturbedJobIsASuccess(t *testing.T) {
 	} {
 		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 			err := recovering(func() error {
-				_, err := c.RunJob(endingAfter(t, time.Second), "x", Job{OncePer: Day}, JobOptions{}, func(_ context.Context, lease Lease) error {
+				_, err := c.RunJob(endingAfter(t, time.Second), "x", Job{OnceFor: "once"}, JobOptions{}, func(_ context.Context, lease Lease) error {
 					disturb(lease)
 					return nil
 				})
@@ -250,7 +241,7 @@ func succeedInOutage(ctx context.Context, t *testing.T, c *Client, f *fakeCluste
 		}
 		return nil
 	})
-	_, err := c.RunJob(ctx, "x", Job{OncePer: Day}, JobOptions{TTL: time.Hour}, noWork)
+	_, err := c.RunJob(ctx, "x", Job{OnceFor: "once"}, JobOptions{TTL: time.Hour}, noWork)
 	expectError(t, err, nil)
 }
 

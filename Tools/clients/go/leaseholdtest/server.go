@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"leasehold.invalid/leasehold"
+	"leasehold.invalid/leasehold/internal/testservers"
 )
 
 // serverTimeout limits the start and the stop of a server. It allows for a very busy machine.
@@ -35,6 +36,9 @@ type Server struct {
 
 // Start runs the program "leasehold" from the PATH, at free ports. The server and its data are removed at the end of
 // the test, or of its process.
+//
+// Until then, no client of this process reaches another cluster unless its Config names the endpoints. Its requests
+// fail with [leasehold.ErrUsage], so that a test cannot complete a job in the real cluster of the environment.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	return StartProgram(t, "leasehold")
@@ -70,6 +74,7 @@ func StartProgram(t testing.TB, program string) *Server {
 		t.Fatalf("the Leasehold server did not become ready (%v): %s", process.ProcessState, &messages)
 	}
 	s.endpoints, s.pids = ready.Endpoints, ready.PIDs
+	t.Cleanup(testservers.Add(ready.Endpoints))
 	s.Config = leasehold.Config{Endpoints: strings.Split(ready.Endpoints, ","), IgnoreEnvironment: true}
 	if s.Client, err = leasehold.New(s.Config); err != nil {
 		t.Fatal(err)

@@ -7,7 +7,10 @@ package leaseholdtest
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -64,6 +67,45 @@ func TestLeaseIsTransferredToAListedWaiter(t *testing.T) {
 		}
 	}), nil)
 	expectError(t, <-granted, nil)
+}
+
+func TestClientOfTheEnvironmentReachesNoOtherClusterDuringATest(t *testing.T) {
+	var requests atomic.Int64
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
+	defer other.Close()
+	newClient := func(t *testing.T, endpoints string) *leasehold.Client {
+		t.Setenv("LEASEHOLD_ENDPOINTS", endpoints)
+		client, err := leasehold.New(leasehold.Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { client.Close() })
+		return client
+	}
+	runJob := func(client *leasehold.Client) error {
+		work := func(context.Context, leasehold.Lease) error { return nil }
+		_, err := client.RunJob(context.Background(), "x", leasehold.Job{OnceFor: "today"}, leasehold.JobOptions{}, work)
+		return err
+	}
+	earlier := newClient(t, other.URL)
+	t.Run("with a server", func(t *testing.T) {
+		server := Start(t)
+		expectError(t, runJob(earlier), leasehold.ErrUsage)
+		expectError(t, runJob(newClient(t, other.URL)), leasehold.ErrUsage)
+		expectError(t, runJob(newClient(t, strings.Join(server.Config.Endpoints, ","))), nil)
+	})
+	if count := requests.Load(); count != 0 {
+		t.Fatalf("the other cluster has got %d requests", count)
+	}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go earlier.Get(ctx, "x")
+	for deadline := time.Now().Add(serverTimeout); requests.Load() == 0; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the client is still blocked after the test")
+		}
+	}
 }
 
 func TestPausedServerEndsWithItsTest(t *testing.T) {

@@ -10,7 +10,7 @@ from harness import libraries, packages, processes
 from harness.paths import TESTS, TOP
 
 USER_TESTS = TESTS / "programs/typescript-tests.cjs"
-TEST_COUNT = USER_TESTS.read_text().count("\ntestWithServer(")
+TEST_COUNT = sum(line.startswith(("test(", "testWithServer(")) for line in USER_TESTS.read_text().splitlines())
 pytestmark = pytest.mark.timeout(600)
 
 TYPED_PROGRAM = """

@@ -2,8 +2,9 @@
 
 const assert = require("node:assert/strict");
 const { once } = require("node:events");
+const { createServer } = require("node:http");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { HeldError } = require("leasehold");
+const { Client, HeldError } = require("leasehold");
 const { startServer } = require("leasehold/testing");
 
 const isJest = typeof jest !== "undefined";
@@ -59,6 +60,36 @@ testWithServer("a call that carries the signal of a lease does not wait for that
     await assert.rejects(client.withLease("b", { signal }, inner), { code: "deadlock" });
     await assert.rejects(client.acquire("a", { waitMs: 100 }), HeldError);
   });
+});
+
+test("a client of the environment reaches no other cluster while a test server runs", async () => {
+  const clientOf = (endpoints) => {
+    const original = process.env;
+    process.env = { LEASEHOLD_ENDPOINTS: endpoints };
+    try {
+      return new Client();
+    } finally {
+      process.env = original;
+    }
+  };
+  const runJob = (client) => client.runJob("a", { onceFor: "today" }, () => {});
+  let requests = 0;
+  const other = createServer((_, response) => response.end(String(++requests))).unref();
+  await once(other.listen(0, "127.0.0.1"), "listening");
+  const otherURL = `http://127.0.0.1:${other.address().port}`;
+  const earlier = clientOf(otherURL);
+  const server = await startServer({ program: process.env.LEASEHOLD });
+  try {
+    for (const client of [earlier, clientOf(otherURL)]) await assert.rejects(runJob(client), { code: "usage" });
+    assert.equal(requests, 0);
+    assert.ok((await runJob(clientOf(server.endpoints))).ran);
+    await server.close();
+    earlier.get("a").catch(() => {});
+    await once(other, "request");
+  } finally {
+    await Promise.all([server.close(), earlier.close()]);
+    other.close().closeAllConnections();
+  }
 });
 
 testWithServer("an outage costs a lease, and then ends", async ({ client, pause, resume }) => {

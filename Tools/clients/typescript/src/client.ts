@@ -27,6 +27,7 @@ import {
   resolveSettings,
 } from "./settings.js";
 import { ChildController, Completion, doNothing, onAbort, waitFor } from "./signals.js";
+import { checkTestServers } from "./test-servers.js";
 import type {
   AcquiredLease,
   AcquireOptions,
@@ -84,6 +85,8 @@ export class ClusterClient {
       holder: options.holder ?? `${hostname()}:${process.pid}`,
       onWarning: options.onWarning ?? logWarning,
     });
+    const { implicitEndpoints } = settings;
+    if (implicitEndpoints) this.#session.requests.checkEndpoints = () => checkTestServers(implicitEndpoints);
   }
 
   /**
@@ -302,8 +305,11 @@ export class ClusterClient {
   }
 
   /**
-   * Stops all calls in order, with the code `stopped`. It waits for their work until that hangs, and then at most 1 s
-   * for the releases. It never rejects. Work must write `void client.close()`, or it would wait for itself.
+   * Stops all calls in order, with the code `stopped`. It waits for their work until that is overdue, and then at most
+   * 1 s for the releases. It never rejects. Work must write `void client.close()`, or it would wait for itself.
+   *
+   * The lease of overdue work is still renewed afterwards, and is released when the work settles. Those renewals do not
+   * keep the process alive.
    */
   close(): Promise<void> {
     const { clock } = this.#session;

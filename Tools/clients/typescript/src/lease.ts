@@ -55,7 +55,7 @@ export class HeldLease implements Lease {
   }
 
   readonly check = (): void => {
-    this.#scope.recordProgress();
+    this.#recordProgress();
     this.#tenure.check();
   };
 
@@ -134,6 +134,12 @@ export class HeldLease implements Lease {
     return toJSON.call(this);
   }
 
+  /** Work that can no longer use its lease makes no progress, or a loop of failing calls would keep it renewed. */
+  #recordProgress(): void {
+    this.#scope.checkDeadlines();
+    if (this.validForMs > 0) this.#scope.recordProgress();
+  }
+
   /** A save retries for one TTL (rule 15). Its start and its end count as progress (rule 29). */
   async #inTurn<T>(
     kind: "save" | "other",
@@ -145,7 +151,7 @@ export class HeldLease implements Lease {
     const { cluster, ttlMs } = this.#tenure.claim;
     const deadline = clock.now() + (kind === "save" ? ttlMs : timeoutMs);
     const beforeAttempt = () => this.#tenure.check();
-    if (kind === "save") this.#scope.recordProgress();
+    if (kind === "save") this.#recordProgress();
     beforeAttempt();
     const cancellation = new ChildController(options?.signal, this.#tenure.requestSignal);
     const { signal } = cancellation;
@@ -164,7 +170,7 @@ export class HeldLease implements Lease {
       throw error;
     } finally {
       cancellation.detach();
-      if (kind === "save") this.#scope.recordProgress();
+      if (kind === "save") this.#recordProgress();
       if (hasTurn) this.#turns.leave();
     }
   }

@@ -1,6 +1,7 @@
 // Derives the occurrence of a scheduled job from the calendar (rule 31).
 
 import type { JobPeriod } from "./types.js";
+import { offsetsOf } from "./zones.js";
 
 const SECOND_MS = 1000;
 const MINUTE_MS = 60_000;
@@ -19,17 +20,6 @@ export function lengthOf(period: JobPeriod): number {
   if (typeof period === "number" && period > 0 && period % MINUTE_MS === 0 && DAY_MS % period === 0) return period;
   const choices = '"day", "week", "month", or the milliseconds of whole minutes that divide a day';
   throw new RangeError(`oncePer must be ${choices}, not ${period}; for other schedules, use onceFor`);
-}
-
-/** Returns a function that gives the offset from UTC at an instant, in milliseconds. */
-function offsetsOf(zone: string | undefined): (unixMs: number) => number {
-  if (zone === undefined) return () => 0;
-  try {
-    const { format } = new Intl.DateTimeFormat("en-US", { timeZone: zone, timeZoneName: "longOffset" });
-    return (unixMs) => -Date.parse(`1970-01-01T00:00${/GMT([+-]\d\d:\d\d)/.exec(format(unixMs))?.[1] ?? "Z"}`);
-  } catch (cause) {
-    throw new RangeError(`the time zone "${zone}" is unknown; use a name such as Europe/Berlin`, { cause });
-  }
 }
 
 /** Returns a function that gives the latest firing at or before a local time. */
@@ -70,13 +60,22 @@ function nameOf(period: JobPeriod, localMs: number, offsetMs: number): string {
   return start.slice(0, 16) + (offsetMs === 0 ? "Z" : offset);
 }
 
-/** Names the period of the latest firing, or without `at` the period of the instant. */
+/** Without a firing time, a run near the start of a long period could fall into the period before it. */
+function missingFiringError(period: JobPeriod, zone = "Europe/Berlin"): TypeError {
+  const weekday = lengthOf(period) === WEEK_MS ? "Sun " : "";
+  const example = `at: "${period === "month" ? "28 " : weekday}22:00", zone: "${zone}"`;
+  const problem = "a period above an hour needs at and zone, or a run could be skipped";
+  return new TypeError(`${problem}; say when your scheduler fires, such as ${example}`);
+}
+
+/** Names the period of the latest firing, or without `at` the period of the instant. Both allow an early start. */
 export function occurrenceAt(unixMs: number, period: JobPeriod, zone?: string, at?: string): string {
   const [lengthMs, offsetAt] = [lengthOf(period), offsetsOf(zone)];
-  if (at === undefined) return nameOf(period, unixMs + offsetAt(unixMs), offsetAt(unixMs));
-  const latest = firingsOf(period, at);
+  if (at === undefined && lengthMs > HOUR_MS) throw missingFiringError(period, zone);
   // The tolerance covers a scheduler whose clock is ahead.
   const time = Math.floor(unixMs / SECOND_MS) * SECOND_MS + Math.min(lengthMs / 10, MINUTE_MS);
+  if (at === undefined) return nameOf(period, time + offsetAt(time), offsetAt(time));
+  const latest = firingsOf(period, at);
   let [before, changedAt] = [time - 3 * HOUR_MS, time];
   const [oldOffset, offset] = [offsetAt(before), offsetAt(time)];
   const firing = latest(time + offset);

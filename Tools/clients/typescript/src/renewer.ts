@@ -115,7 +115,7 @@ export class Renewer {
       this.#tenures.set(entry.value, doNothing);
       due.push(entry.value);
     }
-    for (const batch of batches(due.filter((tenure) => tenure.isHeld()))) void this.#renew(batch);
+    for (const batch of batches(due.filter((tenure) => tenure.needsRenewal()))) void this.#renew(batch);
   }
 
   async #renew(batch: Tenure[]): Promise<void> {
@@ -130,7 +130,7 @@ export class Renewer {
       for (const tenure of batch) tenure.recordFailure(failure);
     };
     const beforeAttempt = () => {
-      if (!batch.some((tenure) => tenure.isHeld())) throw new LeaseholdError("stopped", "the leases have ended");
+      if (!batch.some((tenure) => tenure.needsRenewal())) throw new LeaseholdError("stopped", "the leases have ended");
     };
     try {
       const validUntil = Math.max(...batch.map((tenure) => tenure.validUntil));
@@ -145,12 +145,12 @@ export class Renewer {
         const reason = codeOf(result) === "denied" ? "unauthorized" : endReason(result);
         if (grant) tenure.extend(sentAt + grant.validForMs);
         if (reason) tenure.lose(reason);
-        if (!tenure.isHeld()) return;
+        if (!tenure.needsRenewal()) return;
         if (grant) this.add(tenure);
         else retry(tenure, now);
       });
     } catch (error) {
-      const held = batch.filter((tenure) => tenure.isHeld());
+      const held = batch.filter((tenure) => tenure.needsRenewal());
       const [first] = held;
       if (!first) return;
       if (codeOf(error) !== "denied") {

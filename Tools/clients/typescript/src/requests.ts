@@ -51,6 +51,8 @@ export class Requests implements Network {
   readonly timeoutMs: number;
   /** Whether the client may move to a cluster that has replaced its own. */
   mayChangeCluster = () => true;
+  /** Throws if the client must not use its endpoints. It is called before each attempt. */
+  checkEndpoints: () => void = doNothing;
   onNodeWarning: (text: string) => void = doNothing;
   readonly #lanes: Record<string, Lane>;
   readonly #survey: Survey;
@@ -155,6 +157,7 @@ export class Requests implements Network {
   #exchange<T>(request: Request<T>, deadline: number, identify?: (headers: Record<string, string>) => void) {
     const message = (isFirst: boolean): Message => {
       if (this.#isClosed) throw new LeaseholdError("stopped", "the client was closed");
+      this.checkEndpoints();
       if (request.cluster && request.cluster !== this.cluster.id) {
         throw new LeaseholdError("wrong_cluster", "the cluster of the lease was replaced");
       }

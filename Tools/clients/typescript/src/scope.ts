@@ -11,7 +11,7 @@ import { CLEANUP_WAIT_MS, type Session } from "./session.js";
 import { doNothing, isAbortOf, onAbort, pause, waitFor } from "./signals.js";
 import { type Claim, Tenure } from "./tenure.js";
 import type { Lease, WorkOptions } from "./types.js";
-import { Watchdog } from "./watchdog.js";
+import { Watchdog, type WorkPhase } from "./watchdog.js";
 import { runWork, stopTimeout, WorkSignals } from "./work.js";
 
 const DEFAULT_WARNING_DELAY_MS = 10_000;
@@ -61,6 +61,8 @@ export class Scope {
   #hasWorkStarted = false;
   /** Set while work runs. */
   #watchdog: Watchdog | undefined;
+  /** Lets a closed session close its connections. */
+  #endWork: Cancel = doNothing;
 
   constructor(session: Session, options: HoldOptions, cancellation: AbortSignal) {
     this.#session = session;
@@ -100,14 +102,14 @@ export class Scope {
     const { stopping } = this.signals;
     this.#hasWorkStarted = true;
     tenuresBySignal.set(this.signals.interruption, [...callerTenures, ...this.#tenures]);
-    this.#watchdog = new Watchdog(this.#session.clock, progressTimeoutMs, () => {
-      const hadLoss = this.loss !== undefined;
-      for (const tenure of this.#tenures) if (tenure.isHeld()) tenure.lose("hung");
-      // A pause of the process that has cost the lease is no fault of the work.
-      if (hadLoss || this.loss?.reason !== "process_paused") onHang();
-      else this.#cancels.push(this.#session.clock.at(this.#session.clock.now() + stopTimeout(graceMs), onHang));
+    this.#endWork = this.#session.beginWork();
+    this.#watchdog = new Watchdog(this.#session.clock, progressTimeoutMs, {
+      onGraceEnd: () => this.#handleGraceEnd(),
+      onProgressTimeout: (phase) => this.#handleProgressTimeout(phase, onHang),
+      onOverdue: (sinceStopMs) => this.#handleOverdue(sinceStopMs, onHang),
+      onStillOverdue: (sinceStopMs) => this.#warnOfOverdueWork(sinceStopMs),
     });
-    this.#cancels.push(onAbort(stopping, () => this.#watchdog?.beginStop(graceMs, () => this.#handleGraceEnd())));
+    this.#cancels.push(onAbort(stopping, () => this.#watchdog?.beginStop(graceMs)));
     try {
       const value = await runWork(work);
       return { kind: "returned", value, wasStopped: stopping.aborted };
@@ -127,6 +129,11 @@ export class Scope {
     }
     if (outcome.kind === "returned") return outcome.value;
     throw outcome.kind === "failed" ? outcome.error : this.signals.stopping.reason;
+  }
+
+  /** Acts on the deadlines of the work that have passed while a blocked event loop has run no timer. */
+  checkDeadlines(): void {
+    this.#watchdog?.checkDeadlines();
   }
 
   recordProgress(): void {
@@ -164,6 +171,7 @@ export class Scope {
     const isBrief = () => use === "unused" || this.loss || this.#cancellation.aborted;
     if (!isBrief()) await waitFor(clock, done, deadline, this.#cancellation);
     if (isConfirmed === undefined && isBrief()) await waitFor(clock, done, clock.now() + CLEANUP_WAIT_MS);
+    this.#endWork();
     return isConfirmed ?? false;
   }
 
@@ -225,6 +233,51 @@ export class Scope {
     if (interruption) this.signals.interrupt(interruption);
   }
 
+  /** Ends the renewals. The leases are released only when the work has returned. */
+  #handleProgressTimeout(phase: WorkPhase, onHang: () => void): void {
+    if (phase === "interrupted") {
+      // The work still has the second after its grace to return without a hang.
+      for (const tenure of this.#tenures) tenure.giveUp();
+      return;
+    }
+    // After a loss, only a late return counts as a hang, because the whole process may have been paused.
+    const isHang = phase === "running" && !this.loss;
+    if (isHang) this.#watchdog?.end();
+    for (const tenure of this.#tenures) if (tenure.isHeld()) tenure.lose("hung");
+    if (isHang) this.#reportHang(false, onHang);
+  }
+
+  #handleOverdue(sinceStopMs: number, onHang: () => void): void {
+    const hadLoss = this.loss !== undefined;
+    const [loss] = this.#tenures.flatMap((tenure) => tenure.markOverdue() ?? []);
+    if (loss) this.#recordLoss(loss, true);
+    this.#warnOfOverdueWork(sinceStopMs);
+    this.#reportHang(hadLoss, onHang);
+  }
+
+  #reportHang(hadLoss: boolean, onHang: () => void): void {
+    const { clock } = this.#session;
+    // A pause of the process that has cost the lease is no fault of the work.
+    if (hadLoss || this.loss?.reason !== "process_paused") onHang();
+    else this.#cancels.push(clock.at(clock.now() + stopTimeout(this.#options.graceMs), onHang));
+  }
+
+  #warnOfOverdueWork(sinceStopMs: number): void {
+    const { progressTimeoutMs = Infinity } = this.#options;
+    const advice =
+      progressTimeoutMs === Infinity
+        ? "; set progressTimeoutMs to give up on such work"
+        : " or its progressTimeoutMs ends";
+    const names = this.#tenures.filter((tenure) => tenure.isHeld()).map(({ claim }) => claim.name);
+    if (names.length === 0) this.#watchdog?.end();
+    for (const name of names) {
+      const text =
+        `the work under ${name} is overdue: it has not returned ${Math.round(sinceStopMs / 1000)}s after it was ` +
+        `asked to stop; the lease is renewed until it returns${advice}`;
+      this.#session.warn("work_still_running", name, text, undefined);
+    }
+  }
+
   #handleLoss(tenure: Tenure, loss: LeaseLostError): void {
     this.#session.renewer.remove(tenure);
     this.#recordLoss(loss);
@@ -232,10 +285,9 @@ export class Scope {
   }
 
   /** Interrupts the work at the first loss, and then applies or schedules the loss policy (rule 29). */
-  #recordLoss(loss: LeaseLostError): void {
+  #recordLoss(loss: LeaseLostError, isOverdue = false): void {
     if (this.loss) return;
     this.loss = loss;
-    this.#watchdog?.ignoreProgress();
     this.signals.interrupt(loss);
     const { clock } = this.#session;
     const { onLoss = "wait", onLossAfterMs = onLoss === "wait" ? DEFAULT_WARNING_DELAY_MS : 0 } = this.#options;
@@ -246,12 +298,15 @@ export class Scope {
       }
       if (typeof onLoss === "function") Promise.resolve(loss).then(onLoss).catch(doNothing);
     };
-    const handleOverdueWork = () => {
+    const handleDelayEnd = () => {
       applyPolicy();
+      if (isOverdue) return;
       this.#session.warn("work_still_running", loss.leaseName, "the work is still running without its lease", loss);
     };
+    // Overdue work has warnings of its own, and needs no timer that would keep the process alive.
+    if (isOverdue && onLoss === "wait") return;
     if (this.#hasWorkStarted && onLoss !== "wait" && onLossAfterMs === 0) applyPolicy();
-    else if (this.#watchdog) this.#cancels.push(clock.at(clock.now() + onLossAfterMs, handleOverdueWork));
+    else if (this.#watchdog) this.#cancels.push(clock.at(clock.now() + onLossAfterMs, handleDelayEnd));
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Clock } from "./clock.js";
+import type { Cancel, Clock } from "./clock.js";
 import type { LossReason } from "./codes.js";
 import type { Endpoint } from "./endpoint.js";
 import { LocalQueues } from "./local-queues.js";
@@ -47,6 +47,9 @@ export class Session {
   readonly queues: LocalQueues;
   readonly #onWarning: SessionOptions["onWarning"];
   readonly #cleanups = new Set<Promise<unknown>>();
+  /** The runs of work whose leases are not yet released. Their renewals and releases can outlast `close`. */
+  readonly #runningWork = new Set<symbol>();
+  #isClosed = false;
   #queuedWarnings = 0;
   #nodeWarnedAt = -Infinity;
 
@@ -125,10 +128,25 @@ export class Session {
     return this.#cleanUp("cancel", acquire, { request: requestID, nonce });
   }
 
-  /** Waits for the remaining cleanup until a time, and closes the connections. */
+  /** Keeps the connections open, even after `close`, until the returned function is called. */
+  beginWork(): Cancel {
+    const work = Symbol();
+    this.#runningWork.add(work);
+    return () => {
+      this.#runningWork.delete(work);
+      this.#disconnectIfFinished();
+    };
+  }
+
+  /** Waits for the remaining cleanup until a time, and closes the connections as soon as no work needs them. */
   async close(until: number): Promise<void> {
     await waitFor(this.clock, Promise.all(this.#cleanups), until);
-    this.requests.close();
+    this.#isClosed = true;
+    this.#disconnectIfFinished();
+  }
+
+  #disconnectIfFinished(): void {
+    if (this.#isClosed && this.#runningWork.size === 0) this.requests.close();
   }
 
   #cleanUp(

@@ -18,6 +18,8 @@ export interface Settings {
   readonly endpoints: readonly URL[];
   /** Whether neither the program nor its environment names endpoints. */
   readonly hasDefaultEndpoints: boolean;
+  /** The list from the environment, or the default one. Undefined if the program names endpoints. */
+  readonly implicitEndpoints: string | undefined;
   /** Whether the user wrote the endpoints as URLs. */
   readonly hasURLs: boolean;
   /** For each entry `HOST:PORT`, the URL with that port. The user may have given the HTTP port by mistake. */
@@ -55,7 +57,16 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
       `the credential would be sent to ${exposed} unencrypted; ${tlsAdvice(hasURLs)}`,
     );
   }
-  return { endpoints, hasDefaultEndpoints: given === undefined, hasURLs, asWritten, tls, credentialFile };
+  const implicitEndpoints = options.endpoints ? undefined : environment.LEASEHOLD_ENDPOINTS || DEFAULT_ENDPOINTS;
+  return {
+    endpoints,
+    hasDefaultEndpoints: given === undefined,
+    implicitEndpoints,
+    hasURLs,
+    asWritten,
+    tls,
+    credentialFile,
+  };
 }
 
 /** A mistyped variable must not select the default cluster. */

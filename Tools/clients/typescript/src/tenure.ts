@@ -21,7 +21,7 @@ export class Tenure {
   validUntil: number;
   /** Set if the lease was lost before its work had ended. */
   loss: LeaseLostError | undefined;
-  /** Set at the end of a grace. The work can no longer use the lease, which is still held and renewed. */
+  /** Set at the end of a grace, or when the work is overdue. The work can no longer use the lease, which is still held. */
   interruption: LeaseLostError | undefined;
   readonly #clock: Clock;
   readonly #onLoss: (loss: LeaseLostError) => void;
@@ -31,6 +31,8 @@ export class Tenure {
   #failures: Failures | undefined;
   /** Set when the holder gives the lease up. */
   #finishedAs: LossReason | undefined;
+  #isOverdue = false;
+  #isGivenUp = false;
   #cancelTimer: Cancel;
   #requests: AbortController | undefined;
 
@@ -49,7 +51,13 @@ export class Tenure {
     return !this.loss && !this.#finishedAs;
   }
 
+  needsRenewal(): boolean {
+    return this.isHeld() && !this.#isGivenUp;
+  }
+
   check(): void {
+    // Overdue work keeps seeing its first loss, whatever ends the renewals later.
+    if (this.#isOverdue) throw this.interruption;
     if (!this.isHeld()) throw this.loss ?? new LeaseLostError(this.claim.name, this.#finishedAs ?? "released");
     if (this.interruption) throw this.interruption;
   }
@@ -65,6 +73,25 @@ export class Tenure {
     if (!this.isHeld()) return;
     this.interruption = new LeaseLostError(this.claim.name, "hung");
     this.#requests?.abort(this.interruption);
+  }
+
+  /**
+   * Makes the lease unusable for work that has not returned in time. The renewals continue, because the next holder
+   * must not start beside that work (rule 29). Returns the loss that the work sees, unless the lease has ended.
+   */
+  markOverdue(): LeaseLostError | undefined {
+    if (this.#isGivenUp) this.lose("hung");
+    this.interrupt();
+    if (!this.isHeld()) return undefined;
+    this.#isOverdue = true;
+    this.#cancelTimer();
+    this.#cancelTimer = this.#startTimer();
+    return this.interruption;
+  }
+
+  /** Ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends. */
+  giveUp(): void {
+    this.#isGivenUp = true;
   }
 
   extend(validUntil: number): void {
@@ -91,7 +118,8 @@ export class Tenure {
   /** A running client makes an attempt in each fifth of the TTL, so a gap of half of it is a pause. */
   #expire(): void {
     this.recordFailure();
-    if (this.#longestGapMs >= this.claim.ttlMs / 2) this.lose("process_paused");
+    if (this.#isGivenUp) this.lose("hung");
+    else if (this.#longestGapMs >= this.claim.ttlMs / 2) this.lose("process_paused");
     else this.lose("expired_locally", this.#failures?.explainLoss());
   }
 
@@ -115,7 +143,8 @@ export class Tenure {
     return Math.min(validUntil, this.#clock.now() + this.claim.ttlMs);
   }
 
+  /** This timer keeps the process alive while the lease is held, unless the work is overdue. */
   #startTimer(): Cancel {
-    return this.#clock.at(this.validUntil, () => this.#expire());
+    return this.#clock.at(this.validUntil, () => this.#expire(), this.#isOverdue);
   }
 }

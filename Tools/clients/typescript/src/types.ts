@@ -34,7 +34,10 @@ export interface ClientOptions {
 
 /** A problem that no call reports, or not yet. */
 export interface Warning {
-  /** What has happened. `work_still_running` follows a loss if the work outlasts the delay of `onLoss`. */
+  /**
+   * What has happened. `work_still_running` follows a loss if the work outlasts the delay of `onLoss`. It also reports
+   * overdue work, whose lease is still renewed, and then repeats at growing intervals.
+   */
   readonly kind: "lost" | "work_failed" | "work_still_running" | "request_failed" | "success_not_recorded";
   /** The name of the lease or group, or the prefix of a watch. Empty for a warning about credentials or certificates. */
   readonly leaseName: string;
@@ -82,11 +85,14 @@ export interface AcquireOptions extends ValueOptions {
 export interface WorkOptions extends HolderOptions {
   /**
    * How long the work may continue after `stopping` without an interruption. Then the lease is unusable, and the
-   * work hangs unless it returns within 1 s.
-   * Default: 0, so an orderly stop interrupts at once, and the work hangs if it has not returned after 10 s.
+   * work is overdue unless it returns within 1 s. Overdue work sees the loss `hung`, but its lease is still renewed.
+   * Default: 0, so an orderly stop interrupts at once, and the work is overdue after 10 s.
    */
   graceMs?: number | undefined;
-  /** The lease is lost as `hung` if the work calls neither `check` nor `save` for this long. Default: no limit. */
+  /**
+   * The lease is lost as `hung`, and no longer renewed, after this long without a `check` or `save` on a usable lease.
+   * That also applies to overdue work, and after `close`. Default: no limit, so it is renewed until the work returns.
+   */
   progressTimeoutMs?: number | undefined;
   /**
    * What happens at a loss, even if the work has returned: a call of this function, or the exit of the process with
@@ -114,14 +120,20 @@ export type JobPeriod = number | "day" | "week" | "month";
 
 /** The options of `runJob`. It needs either `oncePer` or `onceFor`. */
 export interface JobOptions extends WorkOptions {
-  /** The occurrence is the period of the latest firing. Without `at`, it is the period in which the call starts. */
+  /**
+   * The occurrence is the period of the latest firing. Without `at`, it is the period in which the call starts. In both
+   * cases, a call may start early by a tenth of the period, and at most a minute.
+   */
   oncePer?: JobPeriod | undefined;
   /**
    * When the schedule fires: `22:00` for a day or less, `Sun 22:00` for a week, or `28 22:00` for a month. With it, a
-   * late retry cannot cancel the next run. A call may start early by a tenth of the period, and at most a minute.
+   * late retry cannot cancel the next run. A period above an hour needs it.
    */
   at?: string | undefined;
-  /** The time zone of your scheduler, such as `Europe/Berlin`. `at` needs it. Default without `at`: UTC. */
+  /**
+   * The time zone of your scheduler, such as `Europe/Berlin`. `at` needs it. Default without `at`: UTC. `EST`, `MST`
+   * and names that tzdata lacks, such as `BST`, are refused. The rules of the zone come from Node.js.
+   */
   zone?: string | undefined;
   /** The name of the occurrence, such as `2026-Q4`: 1 to 64 bytes. */
   onceFor?: string | undefined;
@@ -187,7 +199,7 @@ export interface Lease {
   readonly signal: AbortSignal;
   /** Asks the work to finish: at a move, a cancellation or `close`, and whenever `signal` aborts. */
   readonly stopping: AbortSignal;
-  /** Whether the lease was lost, or its grace has ended. An orderly stop, a release and a transfer are no losses. */
+  /** Whether the lease was lost, its grace has ended, or its work is overdue. A release and a transfer are no losses. */
   readonly isLost: boolean;
   /** The occurrence, if this is the lease of a job. */
   readonly occurrence: string | undefined;
@@ -197,7 +209,7 @@ export interface Lease {
   readonly validForMs: number;
   /**
    * Throws `LeaseLostError` if the lease is lost. It reads the clock, so it also works in code that never yields.
-   * It passes in an orderly stop, and counts as progress.
+   * It passes in an orderly stop. If it passes, it counts as progress.
    */
   check(): void;
   /**

@@ -6,7 +6,7 @@ const NO_GENERATOR = "the work must not be a generator, which would run after th
 /** How long work may take to return after the end of its grace has interrupted it. */
 export const RETURN_AFTER_GRACE_MS = 1000;
 
-/** How long work may take to return after `stopping`, before it hangs (rule 29). */
+/** How long work may take to return after `stopping`, before it is overdue (rule 29). */
 export function stopTimeout(graceMs: number | undefined): number {
   return graceMs ? graceMs + RETURN_AFTER_GRACE_MS : 10_000;
 }

@@ -45,6 +45,7 @@ test("a generator or a wrong schedule is refused before any request", async () =
     { onceFor: "a", zone: "UTC" },
     { onceFor: "a", at: "3:00" },
     { oncePer: "day", at: "3:00" },
+    { oncePer: "day", zone: "UTC" },
     { onceFor: "" },
   ]) {
     await assert.rejects(client.runJob("a", { ...schedule, signal }, assert.fail), TypeError);

@@ -14,14 +14,22 @@ async function settle() {
 export class FakeClock {
   time = 0;
   #timers = new Heap();
+  /** The timers that would keep a process alive. */
+  foreground = new Set();
 
   now() {
     return this.time;
   }
 
-  at(time, callback) {
+  at(time, callback, isBackground) {
     const entry = this.#timers.add(time, callback);
-    return () => void this.#timers.remove(entry);
+    if (!isBackground) this.foreground.add(entry);
+    return () => this.#remove(entry);
+  }
+
+  #remove(entry) {
+    this.#timers.remove(entry);
+    this.foreground.delete(entry);
   }
 
   /** Runs the timers that become due, and all promise reactions after each. */
@@ -29,7 +37,7 @@ export class FakeClock {
     const end = this.time + ms;
     await settle();
     for (let entry = this.#timers.first; entry && entry.key <= end; entry = this.#timers.first) {
-      this.#timers.remove(entry);
+      this.#remove(entry);
       this.time = Math.max(this.time, entry.key);
       entry.value();
       await settle();

@@ -11,12 +11,39 @@ test("occurrences are those of the other libraries", () => {
   for (const vector of JSON.parse(readFileSync(new URL("../../occurrences.json", import.meta.url)))) {
     const { instant, zone, period, at, occurrence } = vector;
     const derive = () => occurrenceAt(instant * 1000, typeof period === "number" ? period * 1000 : period, zone, at);
-    if (occurrence === null) assert.throws(derive, RangeError, JSON.stringify(vector));
+    if (occurrence === null)
+      assert.throws(derive, /^(Range|Type)Error: .*(zone|oncePer|at must)/, JSON.stringify(vector));
     else assert.equal(derive(), occurrence);
   }
 });
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+
+test("the error of a schedule says what to write", () => {
+  for (const [period, zone, message] of [
+    [90 * MINUTE, undefined, /at: "22:00", zone: "Europe\/Berlin"/],
+    ["day", "UTC", /at: "22:00", zone: "UTC"/],
+    ["week", undefined, /at: "Sun 22:00"/],
+    ["month", undefined, /at: "28 22:00"/],
+    [HOUR, "EST", /America\/New_York/],
+    [HOUR, "mst", /America\/Denver.*America\/Phoenix/],
+  ]) {
+    assert.throws(() => occurrenceAt(0, period, zone), message);
+  }
+});
+
+test("only the zones of tzdata are accepted, in any letter case", () => {
+  const abbreviations =
+    "ACT AET AGT ART AST BET BST CAT CNT CST CTT EAT ECT IET IST JST MIT NET NST PLT PNT PRT PST SST VST";
+  const others = ["SystemV/EST5EDT", "US/Pacific-New", "Canada/East-Saskatchewan", "+01:00", "-0500"];
+  for (const zone of [...abbreviations.split(" "), ...others].flatMap((name) => [name, name.toLowerCase()])) {
+    assert.throws(() => occurrenceAt(0, HOUR, zone), /is unknown/, zone);
+  }
+  const known = "UTC utc GMT CET EET HST MET PRC ROC ROK UCT WET GB EST5EDT MST7MDT Japan US/Pacific Etc/GMT+5";
+  for (const zone of [...known.split(" "), ...Intl.supportedValuesOf("timeZone")]) {
+    assert.match(occurrenceAt(Date.UTC(2026, 5, 15), HOUR, zone), /^2026-06-1[45]T/, zone);
+  }
+});
 
 /** Walks through the minutes around an instant like a scheduler, and returns the instants at which it fires. */
 function simulateFirings(matches, lengthMs, zone, around) {

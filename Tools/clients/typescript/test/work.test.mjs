@@ -68,7 +68,8 @@ test("work hangs only if it has not returned a second after its grace", async ()
     await clock.advance(500);
     assert.deepEqual([save.error.reason, lease.signal.aborted, lease.validForMs], ["hung", true, 0]);
     await clock.advance(returnsAfterMs);
-    assert.deepEqual([count(sent, "renew-batch"), count(sent, "release")], [1, 0]);
+    // The progress timeout has ended the renewals in that second.
+    assert.deepEqual([count(sent, "renew-batch"), count(sent, "release")], [0, 0]);
     finish(7);
     await clock.advance(0);
     assert.deepEqual([losses, warnings.length, count(sent, "release")], [expected, expected.length, 1]);

@@ -11,6 +11,7 @@ import { getLease } from "../reads.js";
 import { clearTimeout, setTimeout } from "../real-time.js";
 import { Requests } from "../requests.js";
 import { checkOptions, resolveSettings } from "../settings.js";
+import { runningTestServers } from "../test-servers.js";
 import type { ClientOptions } from "../types.js";
 import { asArray, asInteger, asObject, asString, parseBody } from "../wire.js";
 
@@ -41,7 +42,12 @@ export interface TestServer {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Starts `leasehold dev --temporary` at a free port, and waits until it is ready. */
+/**
+ * Starts `leasehold dev --temporary` at a free port, and waits until it is ready.
+ *
+ * Until the server is closed, no client reaches another cluster unless it has the option `endpoints`. Its requests fail
+ * with `usage`, so that a test cannot complete a job in the real cluster of the environment.
+ */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
   checkOptions(options, ["program", "requestTimeoutMs", "holder", "onWarning"]);
   const { program = "leasehold", ...clientOptions } = options;
@@ -112,7 +118,9 @@ function connect(
     await client.close();
     requests.close();
     await terminate(child);
+    runningTestServers.delete(endpoints);
   };
+  runningTestServers.add(endpoints);
   return {
     client,
     endpoints,

@@ -4,10 +4,12 @@ internal import LeaseholdBase
 internal import LeaseholdSystem
 
 /// The record of a lease as a file, which the command of `leasehold run --record` reads and changes.
-struct RecordFile {
+final class RecordFile {
     /// A new directory that only this user can read. The command may replace the file by renaming another one.
     private let directory: String
     private var original: [UInt8] = []
+    /// The directory, locked. systemd-tmpfiles removes old files in `/tmp`, but skips a locked directory.
+    private var lock: File?
 
     /// The path of the file.
     var path: String { "\(directory)/record" }
@@ -16,15 +18,38 @@ struct RecordFile {
     init() throws(SystemError) { directory = try FileSystem.temporaryPath() }
 
     /// Creates the file. It is empty if the lease has no record.
-    mutating func create(_ record: StoredRecord?) throws(SystemError) {
+    func create(_ record: StoredRecord?) throws(SystemError) {
         original = record?.content ?? []
         try FileSystem.makeDirectory(directory)
+        lock = try Self.openLocked(directory)
         try FileSystem.writeAll(original, to: path)
     }
 
-    /// The write that saves what the command has left. Nil if the file is unchanged. Without a file, it is a deletion.
+    /// The cleaner itself locks each directory while it looks at it, so this retries for a moment. On a file system
+    /// without locks, the directory stays unlocked.
+    private static func openLocked(_ directory: String) throws(SystemError) -> File {
+        let file = try File(directory, .directory)
+        let end = SystemClocks.monotonic + .milliseconds(100)
+        while true {
+            do throws(SystemError) { try file.lock() } catch {
+                if error.code == .wouldBlock {
+                    guard SystemClocks.monotonic < end else { throw error }
+                    SystemClocks.sleep(.milliseconds(1))
+                    continue
+                }
+            }
+            return file
+        }
+    }
+
+    /// The write that saves what the command has left. Nil if the file is unchanged, or missing: a cleaner that ignores
+    /// the lock may have removed it.
     func change(of name: String, claim: RecordWrite.ClaimAction) throws(CommandError) -> RecordWrite? {
-        let content = (try? FileSystem.kind(of: path)) == .missing ? nil : try Self.read(path)
+        guard (try? FileSystem.kind(of: path)) != .missing else {
+            Runner.warn("the record file of \(printable(name)) is missing, so the record stays as it is")
+            return nil
+        }
+        let content = try Self.read(path)
         return content == original ? nil : RecordWrite(name: name, content: content, claim: claim)
     }
 

@@ -7,12 +7,25 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 int32_t leasehold_open(const char *path, int32_t flags, uint32_t mode) {
     return leasehold_open_at(AT_FDCWD, path, flags, mode);
+}
+
+int32_t leasehold_open_anonymous(void) {
+#ifndef LEASEHOLD_PORTABLE
+    return (int32_t)checked(memfd_create("leasehold", MFD_CLOEXEC));
+#else
+    FILE *file = tmpfile();
+    if (file == NULL) return -errno;
+    int32_t result = (int32_t)checked(fcntl(fileno(file), F_DUPFD_CLOEXEC, 0));
+    fclose(file);
+    return result;
+#endif
 }
 
 int32_t leasehold_open_at(int32_t directory, const char *path, int32_t flags, uint32_t mode) {

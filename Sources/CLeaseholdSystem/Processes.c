@@ -44,7 +44,9 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
     if (options->own_group && getpgrp() != getpid() && setpgid(0, 0) < 0) goto failed;
     // If the terminal has disappeared, the program still runs.
     if (options->terminal >= 0) leasehold_terminal_set_group(options->terminal, getpid());
-    if (options->inherited_descriptor >= 0 && fcntl(options->inherited_descriptor, F_SETFD, 0) < 0) goto failed;
+    for (size_t index = 0; index < options->inherited_count; index++) {
+        if (fcntl(options->inherited_descriptors[index], F_SETFD, 0) < 0) goto failed;
+    }
     if (options->directory != NULL && chdir(options->directory) < 0) goto failed;
 #ifndef LEASEHOLD_PORTABLE
     if (options->dies_with_parent) {
@@ -141,6 +143,7 @@ int32_t leasehold_reap(int32_t pid, int32_t wait, int32_t *code, int32_t *signal
 int32_t leasehold_kill(int32_t pid, int32_t signal) { return (int32_t)checked(kill(pid, signal)); }
 int32_t leasehold_process_id(void) { return getpid(); }
 int32_t leasehold_parent_id(void) { return getppid(); }
+bool leasehold_is_root(void) { return geteuid() == 0; }
 
 #ifdef __linux__
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #ifndef LEASEHOLD_PORTABLE
@@ -120,9 +121,14 @@ static int read_process(const char *id, leasehold_process *process) {
     // The name of the program is in parentheses and may itself contain parentheses.
     char *rest = strrchr(text, ')');
     char state;
-    int parent, group;
-    if (rest == NULL || sscanf(rest + 1, " %c %d %d", &state, &parent, &group) != 3) return 0;
-    *process = (leasehold_process){.id = atoi(id), .parent = parent, .group = group};
+    int parent, group, session, threads;
+    // Fields 3 to 6, and 20, of proc_pid_stat(5).
+    static const char format[] = " %c %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d";
+    if (rest == NULL || sscanf(rest + 1, format, &state, &parent, &group, &session, &threads) != 5) return 0;
+    // The state is that of the first thread, which can end before the others.
+    bool is_zombie = state == 'Z' && threads <= 1;
+    *process = (leasehold_process){
+        .id = atoi(id), .parent = parent, .group = group, .session = session, .is_zombie = is_zombie};
     return 1;
 }
 
@@ -230,13 +236,41 @@ int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) {
     return count;
 }
 
+int32_t leasehold_kill_switch_create(int32_t ends[2]) {
+    if (pipe2(ends, O_CLOEXEC) < 0) return -errno;
+    // The kernel closes the descriptors of a dead process in no defined order, so each end watches the other one.
+    for (int index = 0; index < 2; index++) {
+        if (fcntl(ends[index], F_SETSIG, SIGKILL) == 0 && fcntl(ends[index], F_SETFL, O_ASYNC) == 0) continue;
+        int error = errno;
+        close(ends[0]);
+        close(ends[1]);
+        return -error;
+    }
+    return 0;
+}
+
+int32_t leasehold_kill_switch_arm(int32_t end, int32_t group) { return (int32_t)checked(fcntl(end, F_SETOWN, -group)); }
+
+static struct timespec to_timespec(uint64_t nanoseconds) {
+    return (struct timespec){.tv_sec = (time_t)(nanoseconds / 1000000000), .tv_nsec = (long)(nanoseconds % 1000000000)};
+}
+
+int32_t leasehold_resume_at(uint64_t time, uint64_t interval) {
+    static timer_t timer;
+    static bool has_timer;
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGCONT};
+    if (!has_timer && timer_create(CLOCK_BOOTTIME, &event, &timer) < 0) return -errno;
+    has_timer = true;
+    struct itimerspec expiration = {.it_value = to_timespec(time), .it_interval = to_timespec(interval)};
+    return (int32_t)checked(timer_settime(timer, TIMER_ABSTIME, &expiration, NULL));
+}
+
 int32_t leasehold_timer_create(void) {
     return (int32_t)checked(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
 }
 
 int32_t leasehold_timer_set(int32_t timer, uint64_t time) {
-    struct itimerspec expiration = {
-        .it_value = {.tv_sec = (time_t)(time / 1000000000), .tv_nsec = (long)(time % 1000000000)}};
+    struct itimerspec expiration = {.it_value = to_timespec(time)};
     return (int32_t)checked(timerfd_settime(timer, TFD_TIMER_ABSTIME, &expiration, NULL));
 }
 
@@ -250,5 +284,8 @@ int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) { retu
 int32_t leasehold_probe_supervision(void) { return -ENOSYS; }
 int32_t leasehold_start_signal_probe(void) { return -ENOSYS; }
 int32_t leasehold_is_pending(int32_t pid, int32_t signal) { return 0; }
+int32_t leasehold_kill_switch_create(int32_t ends[2]) { return -ENOSYS; }
+int32_t leasehold_kill_switch_arm(int32_t end, int32_t group) { return -ENOSYS; }
+int32_t leasehold_resume_at(uint64_t time, uint64_t interval) { return -ENOSYS; }
 
 #endif

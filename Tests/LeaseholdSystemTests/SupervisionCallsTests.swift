@@ -4,8 +4,29 @@ import TestSupport
 import XCTest
 
 final class SupervisionCallsTests: XCTestCase {
-    static func entry(_ id: Int32, _ parent: Int32, _ group: Int32) -> ProcessTable.Entry {
-        ProcessTable.Entry(id: id, parent: parent, group: group)
+    static func entry(_ id: Int32, _ parent: Int32, _ group: Int32, session: Int32 = 1, isZombie: Bool = false)
+        -> ProcessTable.Entry
+    {
+        ProcessTable.Entry(id: id, parent: parent, group: group, session: session, isZombie: isZombie)
+    }
+
+    func testSessionHasOtherGroupsButNeitherDaemonsNorTheirZombies() {
+        let table = ProcessTable([
+            Self.entry(1, 0, 1), Self.entry(2, 1, 2), Self.entry(3, 2, 3), Self.entry(4, 3, 4),
+            Self.entry(5, 2, 3, isZombie: true),
+            // This process has started two children before it became a daemon.
+            Self.entry(6, 2, 6, session: 6), Self.entry(7, 6, 3), Self.entry(8, 6, 3, isZombie: true),
+        ])
+        XCTAssertEqual(table.descendantsInSession(of: 2).map(\.id).sorted(), [3, 4, 5, 7])
+    }
+
+    func testReleasedKillSwitchKillsItsGroup() throws {
+        try XCTSkipUnless(Descendants.canBeSupervised, "the portable backend has no kill switch")
+        var options = ChildProcess.Options(arguments: ["sleep", "1000"])
+        options.hasOwnGroup = true
+        let child = try ChildProcess.spawn(executable: "/bin/sleep", options)
+        try KillSwitch().arm(for: ProcessGroup(id: child.id))
+        XCTAssertEqual(try child.wait(), .killed(signal: 9))
     }
 
     func testDescendantsAreFoundExceptExcludedOnes() {
@@ -27,7 +48,8 @@ final class SupervisionCallsTests: XCTestCase {
         XCTAssertTrue(ProcessTable.current().isComplete)
         XCTAssertFalse(ProcessTable([]).isComplete)
         let found = ProcessTable.current().entries.first { $0.id == child.id }
-        XCTAssertEqual(found, Self.entry(child.id, CurrentProcess.id, ProcessGroup.current.id))
+        let session = try XCTUnwrap(ProcessTable.current().entries.first { $0.id == CurrentProcess.id }).session
+        XCTAssertEqual(found, Self.entry(child.id, CurrentProcess.id, ProcessGroup.current.id, session: session))
         XCTAssertEqual(ProcessTable.ownTree().entries.first { $0.id == child.id }, found)
         try child.send(.kill)
         _ = try child.wait()

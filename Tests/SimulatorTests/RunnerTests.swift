@@ -1,10 +1,11 @@
 import LeaseholdBase
+import LeaseholdClientCore
 import TestSupport
 import XCTest
 
 @testable import Simulator
 
-/// A command under `leasehold run` is dead before the next grant (property 49).
+/// A command under `leasehold run` is dead before the next grant (property 49), and only finished work succeeds (56).
 final class RunnerTests: XCTestCase {
     private var world: World!
     private var holder: SimulatedRunner!
@@ -31,6 +32,27 @@ final class RunnerTests: XCTestCase {
             XCTAssertEqual(world.violations, [])
             XCTAssertEqual(world.findings.evaluations[Property.commandIsDeadBeforeNextGrant.rawValue], 1)
         }
+    }
+
+    func testCommandEndsInTimeIfBothProcessesAreStopped() {
+        holder.stopWithGuardian(for: .seconds(60), world)
+        XCTAssertTrue(runSuccessor())
+        XCTAssertEqual(world.violations, [])
+    }
+
+    func testSuccessWithAWorkerThatWasCutOffIsAViolation() throws {
+        let isWaiting = world.run(for: .seconds(600)) { [holder] in
+            holder.command?.status == .exited(0) && holder.command?.hasWorker == true
+        }
+        XCTAssertTrue(isWaiting)
+        let command = try XCTUnwrap(holder.command)
+        let evaluations = world.findings.evaluations[Property.onlyFinishedWorkSucceeds.rawValue]
+        holder.guardian.terminate(world)
+        world.run(for: .milliseconds(100)) { false }
+        XCTAssertEqual(world.findings.evaluations[Property.onlyFinishedWorkSucceeds.rawValue], evaluations + 1)
+        XCTAssertEqual(world.violations, [])
+        command.checkOutcome(.ended(.exited(0)), world)
+        XCTAssertEqual(world.violations.map(\.property), [.onlyFinishedWorkSucceeds])
     }
 
     func testCommandThatNobodyEndsIsAViolation() {

@@ -59,6 +59,7 @@ package enum Property: Int, CaseIterable, Codable, Sendable {
     case healthyMajorityServes = 53
     case mistakesGiveNoSecondHolder = 54
     case overloadEndsWithItsCause = 55
+    case onlyFinishedWorkSucceeds = 56
 
     /// The short description that reports print after the number.
     package var title: String {
@@ -119,6 +120,7 @@ package enum Property: Int, CaseIterable, Codable, Sendable {
         case .healthyMajorityServes: "a healthy majority serves"
         case .mistakesGiveNoSecondHolder: "mistakes give no second holder or outage"
         case .overloadEndsWithItsCause: "an overload ends with its cause"
+        case .onlyFinishedWorkSucceeds: "only finished work succeeds"
         }
     }
 }

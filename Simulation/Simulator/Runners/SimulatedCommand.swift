@@ -1,13 +1,21 @@
 import LeaseholdBase
+import LeaseholdClientCore
 
-/// The processes of a command under `leasehold run`: the command itself, and perhaps a child that outlives it.
+/// The processes of a command under `leasehold run`: the command itself, perhaps a worker in its process group, and
+/// perhaps a daemon in another session. Both can outlive the command, but only the worker ends by itself.
 ///
-/// None of them may be alive when the next grant of the lease is committed (property 49).
+/// None of them may be alive when the next grant of the lease is committed (property 49). The run must not succeed if a
+/// signal has ended the worker of a command that had exited with 0 (property 56).
 final class SimulatedCommand {
     let token: FencingToken
     /// The status of the command itself, once it has ended.
     private(set) var status: ExitStatus?
-    private var hasChild: Bool
+    private(set) var hasWorker: Bool
+    private(set) var hasDaemon: Bool
+    /// Whether the command itself was asked to stop before it ended.
+    private var wasStopped = false
+    /// Whether a signal has ended the worker.
+    private var isWorkerCutOff = false
     private var hasSuccessor = false
     private var random: RandomSource
     private let startedAt: UInt64
@@ -20,31 +28,57 @@ final class SimulatedCommand {
     init(token: FencingToken, under runner: SimulatedRunner, _ world: World) {
         (self.token, self.runner, startedAt) = (token, runner, world.now)
         random = runner.random.fork()
-        hasChild = random.chance(1, in: 2)
+        hasWorker = random.chance(1, in: 2)
+        hasDaemon = random.chance(1, in: 2)
         world.record(.client, runner.processIndex) { "starts its command with token \(token)" }
-        end(.exited(0), within: runner.ttl * 4, includingChild: false, world)
+        let ownStatus = ExitStatus.exited(random.chance(1, in: 8) ? 1 : 0)
+        change(within: runner.ttl * 4, world) { $0.status = $0.status ?? ownStatus }
+        change(within: runner.ttl * 4, world) { $0.hasWorker = false }
         checkExclusion(world)
     }
 
-    var isAlive: Bool { status == nil || hasChild }
+    var isAlive: Bool { status == nil || hasWorker || hasDaemon }
 
     /// Sends TERM. Half of the commands ignore it.
     func terminate(_ world: World) {
-        if random.chance(1, in: 2) { end(.exited(1), within: runner.ttl / 2, includingChild: true, world) }
+        if status == nil { wasStopped = true }
+        if random.chance(1, in: 2) { end(.exited(1), within: runner.ttl / 2, includingDaemon: true, world) }
     }
 
-    func kill(includingChild: Bool = true, _ world: World) {
-        end(.forciblyKilled, within: Self.maxKillDelay, includingChild: includingChild, world)
+    /// Sends KILL to all processes.
+    func kill(_ world: World) {
+        if status == nil { wasStopped = true }
+        end(.forciblyKilled, within: Self.maxKillDelay, includingDaemon: true, world)
     }
 
-    private func end(_ status: ExitStatus, within time: Nanoseconds, includingChild: Bool, _ world: World) {
+    /// Sends KILL to the process group, as the kernel does when the guardian dies.
+    func killGroup(_ world: World) { end(.forciblyKilled, within: Self.maxKillDelay, includingDaemon: false, world) }
+
+    private func end(_ status: ExitStatus, within time: Nanoseconds, includingDaemon: Bool, _ world: World) {
+        change(within: time, world) { command in
+            command.status = command.status ?? status
+            if exchange(&command.hasWorker, with: false) { command.isWorkerCutOff = true }
+            if includingDaemon { command.hasDaemon = false }
+        }
+    }
+
+    private func change(within time: Nanoseconds, _ world: World, _ body: @escaping (SimulatedCommand) -> Void) {
         world.schedule(after: random.duration(in: .zero...time)) { [self, unowned world] in
             guard isAlive else { return }
-            self.status = self.status ?? status
-            if includingChild { hasChild = false }
+            body(self)
             if !isAlive { world.record(.client, runner.processIndex) { "its command with token \(token) is dead" } }
             for parent in [runner, runner.guardian] where parent.isUp { world.scheduleTurn(parent) }
         }
+    }
+
+    /// Called with the outcome of the run. Every outcome that counts as a success also saves the record.
+    func checkOutcome(_ outcome: RunnerState.Outcome, _ world: World) {
+        guard status == .exited(0), !wasStopped, isWorkerCutOff else { return }
+        world.findings.countEvaluation(of: .onlyFinishedWorkSucceeds)
+        guard outcome.savesRecord else { return }
+        world.violate(
+            .onlyFinishedWorkSucceeds, by: runner.label, "reports a success of its command with token \(token)",
+            "a signal has ended the command's worker")
     }
 
     /// Called at the start of the command, and after each committed entry.

@@ -1,18 +1,26 @@
+import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 
 /// The guardian of a command: the production ``GuardianState``, in the loop of the program's `Guardian.run()`.
 final class SimulatedGuardian: SimulatedProcess {
     private unowned var runner: SimulatedRunner?
-    private var state = GuardianState(.never, grace: .zero, sendsTerminateFirst: false)
+    private var state = GuardianState(.never, grace: .zero, sendsTerminateFirst: false, maxWait: .none)
     private var messages: [RunnerMessage] = []
     private var command: SimulatedCommand?
     private var hasReported = false
+    private var hasReapedCommand = false
+    private var hasAnnouncedWait = false
+    /// Whether a signal has arrived before the command was started.
+    private var hasEarlySignal = false
 
     override var deadline: MonotonicTime { hasReported ? .never : state.nextActionTime }
 
     func start(_ state: GuardianState, under runner: SimulatedRunner, _ world: World) {
         (self.state, self.runner, messages, command, hasReported) = (state, runner, [], nil, false)
+        hasReapedCommand = false
+        hasAnnouncedWait = false
+        hasEarlySignal = false
         world.prepareStart(of: self)
         world.scheduleTurn(self)
     }
@@ -25,21 +33,42 @@ final class SimulatedGuardian: SimulatedProcess {
     /// Forwards a signal that asks the command to end.
     private func interruptCommand(now: MonotonicTime, _ world: World) {
         state.commandInterrupted(now: now)
-        if command?.status == nil { command?.terminate(world) }
+        guard let command else { return hasEarlySignal = true }
+        if command.status == nil { command.terminate(world) }
     }
 
-    /// Ends the process. The kernel then kills the command, but not its child.
+    /// Ends the process. The kernel then kills the command's process group, but not its daemon.
     func terminate(_ world: World) {
         guard exchange(&isUp, with: false) else { return }
         world.record(.ended, processIndex) { "its process ends" }
-        command?.kill(includingChild: false, world)
+        command?.killGroup(world)
         if let runner, runner.isUp { world.scheduleTurn(runner) }
+    }
+
+    /// Sends STOP, and CONT after a time. The guardian's timer resumes it earlier if an action is due.
+    func stop(for time: Nanoseconds, _ world: World) {
+        let untilDue = max(clock.trueTime(of: deadline, after: world.now), world.now) - world.now
+        world.pause(self, for: min(time, Nanoseconds(Int64(clamping: untilDue))))
+    }
+
+    /// The status of a command that has ended and was not reaped. If the guardian dies, the runner reaps it.
+    var unreapedStatus: ExitStatus? { hasReapedCommand ? nil : command?.status }
+
+    private func checkAwaitedProcesses(_ runner: SimulatedRunner, now: MonotonicTime) {
+        let isWaiting = command?.hasWorker == true
+        if !isWaiting { state.awaitedProcessesEnded(now: now) }
+        guard exchange(&hasAnnouncedWait, with: isWaiting) != isWaiting else { return }
+        runner.messages.append(.awaitsProcesses(isWaiting))
     }
 
     override func beginTurn(_ world: World) {
         guard let runner else { return }
         let now = reading(at: world.now).monotonic
-        if command?.status != nil { state.commandExited(now: now) }
+        if let status = unreapedStatus {
+            hasReapedCommand = true
+            state.commandExited(status, now: now)
+        }
+        if state.awaitsProcesses { checkAwaitedProcesses(runner, now: now) }
         for message in exchange(&messages, with: []) {
             if case .signal = message { interruptCommand(now: now, world) } else { state.handleMessage(message) }
         }
@@ -48,19 +77,20 @@ final class SimulatedGuardian: SimulatedProcess {
         guard let command else {
             guard state.nextAction(now: now) == nil else { return finish(runner, world) }
             command = runner.startCommand(world)
+            if hasEarlySignal { command?.terminate(world) }
             return runner.messages.append(.started(1))
         }
         guard command.isAlive else { return finish(runner, world) }
         switch state.nextAction(now: now) {
         case .terminate: command.terminate(world)
         case .kill: command.kill(world)
-        case .report, nil: break
+        case .report, .nameAwaited, nil: break
         }
     }
 
     private func finish(_ runner: SimulatedRunner, _ world: World) {
         if !exchange(&hasReported, with: true) {
-            runner.messages.append(.ended(command?.status ?? .forciblyKilled, state.cause ?? .finished))
+            runner.messages.append(state.finalMessage(command?.status ?? .forciblyKilled))
             if runner.isUp { world.scheduleTurn(runner) }
         }
         // A runner that lives ends this process after its release.

@@ -103,7 +103,10 @@ final class SimulatedRunner: CoreProcess {
         (phase, messages) = (.running, [])
         (claim, token) = (ClaimReference(id: lease.claim, name: lease.name), lease.token)
         state = RunnerState(heldUntil: [lease.heldUntil], ttl: ttl, grace: grace)
-        let initial = GuardianState(state.deadlines, grace: grace, sendsTerminateFirst: random.chance(3, in: 4))
+        // A periodic job limits the wait for its worker.
+        let maxWait: Wait = random.chance(1, in: 4) ? .upTo(random.duration(in: .zero...ttl)) : .forever
+        let initial = GuardianState(
+            state.deadlines, grace: grace, sendsTerminateFirst: random.chance(3, in: 4), maxWait: maxWait)
         guardian.start(initial, under: self, world)
         if random.chance(1, in: 4) {
             let maxHold = random.duration(in: .zero...(ttl * 2))
@@ -118,9 +121,12 @@ final class SimulatedRunner: CoreProcess {
         if !guardian.isUp { state.handleGuardianExit() }
         if state.mustKillAll(now: now) {
             guardian.terminate(world)
+            if let status = guardian.unreapedStatus { state.recordExit(of: 1, status) }
             if let command, command.isAlive { command.kill(world) } else { state.handleAllExited() }
         }
-        if state.outcome != nil { phase = .releaseDue }
+        guard let outcome = state.outcome else { return }
+        if let command, command.token == token { command.checkOutcome(outcome, world) }
+        phase = .releaseDue
     }
 
     // MARK: Calls of the guardian
@@ -138,7 +144,21 @@ final class SimulatedRunner: CoreProcess {
 
     // MARK: Faults
 
-    /// Runner and guardian protect against each other's failure, so only one of them fails at a time.
+    func stopWithGuardian(for time: Nanoseconds, _ world: World) {
+        world.pause(self, for: time)
+        guardian.stop(for: time, world)
+    }
+
+    /// Nothing releases the lease, so the restarted runner waits for its expiration.
+    private func killWithGuardian(_ world: World) {
+        terminate(world)
+        guardian.terminate(world)
+        phase = .acquireDue(at: .zero)
+        restart(world)
+    }
+
+    /// Runner and guardian protect against each other's failure, so only one of them hangs at a time. The kernel helps
+    /// if both are stopped, or if both are killed and the command has no daemon.
     private func scheduleFault(after delay: Nanoseconds, _ world: World) {
         world.schedule(after: delay) { [unowned self, unowned world, token] in
             guard hasFaults, isUp, guardian.isUp, token == self.token else { return }
@@ -149,7 +169,7 @@ final class SimulatedRunner: CoreProcess {
                 world.scheduleTurn(self)
             }
             let time = random.duration(in: .zero...(ttl * 2))
-            switch random.below(8) {
+            switch random.below(10) {
             case 0:
                 world.markFault(of: guardian, "is killed")
                 return guardian.terminate(world)
@@ -163,7 +183,15 @@ final class SimulatedRunner: CoreProcess {
             case 4, 5:
                 world.markFault(of: guardian, "is paused")
                 world.pause(guardian, for: time)
-            case 6: guardian.send(.signal(number: 2), world)
+            case 6:
+                state.recordRequestToEnd()
+                guardian.send(state.forward(signal: 2), world)
+            case 7:
+                world.markFault(of: self, "is stopped with its guardian")
+                stopWithGuardian(for: time, world)
+            case 8 where command?.hasDaemon != true:
+                world.markFault(of: self, "is killed with its guardian")
+                return killWithGuardian(world)
             default: break
             }
             scheduleFault(after: time + random.duration(in: .milliseconds(20)...ttl), world)

@@ -700,6 +700,10 @@ extension PlantedBug {
             Trial(
                 [.commandIsDeadBeforeNextGrant], "swarm", seeds: 300,
                 "a runner that loses its guardian releases the lease at once")
+        case .cutOffWorkSucceeds:
+            Trial(
+                [.onlyFinishedWorkSucceeds], "swarm", seeds: 300,
+                "a run succeeds although its guardian has ended awaited processes")
         case .quarantineSkipped:
             Trial([.commandIsDeadBeforeNextGrant], "declared", seeds: 300, "a restored cluster grants leases at once")
         case .assignmentIgnoresOwners:

@@ -170,6 +170,8 @@ enum {
     leasehold_open_directory = 32,
 };
 int32_t leasehold_open(const char *path, int32_t flags, uint32_t mode);
+// Creates an empty file without a name.
+int32_t leasehold_open_anonymous(void);
 long leasehold_read_at(int32_t descriptor, void *buffer, size_t count, int64_t offset);
 long leasehold_write_at(int32_t descriptor, const void *buffer, size_t count, int64_t offset);
 int32_t leasehold_sync_data(int32_t descriptor);
@@ -233,8 +235,9 @@ typedef struct {
     int32_t inherits_ignored_signals;
     // The child inherits the signal mask of this thread.
     int32_t inherits_blocked_signals;
-    // A descriptor that stays open in the child, with the same number. -1: none.
-    int32_t inherited_descriptor;
+    // Descriptors that stay open in the child, with the same numbers.
+    const int32_t *inherited_descriptors;
+    size_t inherited_count;
     // The terminal whose foreground group the child's group becomes. -1: none.
     int32_t terminal;
     // Runs in the parent while the child waits. If the parent dies meanwhile, the program never starts. NULL: no wait.
@@ -249,6 +252,7 @@ int32_t leasehold_reap(int32_t pid, int32_t wait, int32_t *code, int32_t *signal
 int32_t leasehold_kill(int32_t pid, int32_t signal);
 int32_t leasehold_process_id(void);
 int32_t leasehold_parent_id(void);
+bool leasehold_is_root(void);
 long leasehold_executable_path(char *buffer, size_t capacity);
 int32_t leasehold_working_directory(char *buffer, size_t capacity);
 // Replaces the program of this process. Returns only if that fails.
@@ -272,7 +276,9 @@ int64_t leasehold_resident_bytes(int32_t pid);
 
 // Supervision of processes that others have started.
 typedef struct {
-    int32_t id, parent, group;
+    int32_t id, parent, group, session;
+    // All its threads have ended, but its parent has not reaped it.
+    bool is_zombie;
 } leasehold_process;
 
 // False in the portable backend, which has no subreaper, process list or signal probe.
@@ -293,6 +299,13 @@ int32_t leasehold_probe_supervision(void);
 int32_t leasehold_start_signal_probe(void);
 // Returns 1 if /proc shows that the signal is pending for the process, else 0.
 int32_t leasehold_is_pending(int32_t pid, int32_t signal);
+// Creates a pipe whose ends both send KILL to their owner when the other end closes. They have no owner yet.
+int32_t leasehold_kill_switch_create(int32_t ends[2]);
+// Makes a process group the owner of one end.
+int32_t leasehold_kill_switch_arm(int32_t end, int32_t group);
+// Makes the kernel send CONT to this process at a time of the monotonic clock, and then at an interval. Replaces the
+// previous time, and zero turns the timer off. Only one thread may call this.
+int32_t leasehold_resume_at(uint64_t time, uint64_t interval);
 int32_t leasehold_kill_group(int32_t group, int32_t signal);
 int32_t leasehold_process_group(void);
 int32_t leasehold_set_process_group(int32_t child, int32_t group);

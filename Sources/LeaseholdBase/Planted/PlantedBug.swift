@@ -221,6 +221,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case graceAfterDeadline = "grace-after-deadline"
     case runnerTrustsGuardian = "runner-trusts-guardian"
     case releaseBeforeCommandEnds = "release-before-command-ends"
+    case cutOffWorkSucceeds = "cut-off-work-succeeds"
 
     // MARK: Restores
     case quarantineSkipped = "quarantine-skipped"

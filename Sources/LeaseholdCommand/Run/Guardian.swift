@@ -11,11 +11,12 @@ internal import LeaseholdSystem
 ///
 /// The guardian has one thread, because the kernel kills the command when the thread that started it ends. It has its
 /// own process group, so signals from the terminal or to the runner's group do not reach it; only KILL and STOP affect
-/// it. The runner, its parent, watches over it in the same way.
+/// it. The runner, its parent, watches over it in the same way. On Linux, the kernel covers a failure of both: it kills
+/// the command's process group when the guardian dies, and resumes a stopped guardian when an action is due.
 ///
 /// The portable backend has no subreaper. There, the processes of the command are the members of its process group.
 struct Guardian: ~Copyable {
-    private let plan: GuardianArguments
+    private let plan: GuardianPlan
     private let channel: MessageChannel
     private let signals: SignalQueue
     private let timer: MonotonicTimer
@@ -29,6 +30,12 @@ struct Guardian: ~Copyable {
     private var signalProbe: SignalProbe?
     /// The ID of that process. It may outlast the command while it is being killed, but no warning should name it.
     private var signalProbeID: Int32?
+    /// Kills the command's process group when this process ends.
+    private var killSwitch: KillSwitch?
+    /// Whether the command's process group was seen empty. Its ID may be reused from then on.
+    private var isGroupEmpty = false
+    /// Whether the runner knows that processes are awaited.
+    private var hasAnnouncedWait = false
     /// The processes that had outlasted the command, and got a signal.
     private var stoppedProcesses: [String]?
     private var hasRunner = true
@@ -37,20 +44,22 @@ struct Guardian: ~Copyable {
 
     /// How often to check a process group whose members are not children. No signal reports their end.
     private static var groupCheckInterval: Nanoseconds { .milliseconds(10) }
+    /// How often to look for awaited processes. No signal reports that one has left the session.
+    private static var sessionCheckInterval: Nanoseconds { .milliseconds(100) }
 
     /// Signals that are blocked, so that none of them ends or stops this process. Ignored signals are left out, because
     /// the portable backend would install a handler, and the command would no longer ignore them.
     private static var blockedSignals: [Signal] {
         [
             .child, .terminate, .interrupt, .hangUp, .quit, .user1, .user2, .window, .terminalStop, .terminalInput,
-            .terminalOutput,
+            .terminalOutput, .continue,
         ].filter { $0 == .child || !SignalQueue.isIgnored($0) }
     }
 
     /// Prepares to run the plan's command.
-    static func prepare(_ plan: GuardianArguments) throws(SystemError) -> Guardian {
-        CurrentProcess.setName(GuardianArguments.processName)
-        let channel = MessageChannel(owning: plan.channel)
+    static func prepare(_ plan: GuardianPlan, channel: Int32) throws(SystemError) -> Guardian {
+        CurrentProcess.setName(GuardianPlan.processName)
+        let channel = MessageChannel(owning: channel)
         let signals = try SignalQueue(blockedSignals)
         let timer = try MonotonicTimer()
         var loop = try ConnectionLoop(maxConnections: 1)
@@ -62,7 +71,7 @@ struct Guardian: ~Copyable {
     }
 
     private init(
-        plan: GuardianArguments, channel: consuming MessageChannel, signals: consuming SignalQueue,
+        plan: GuardianPlan, channel: consuming MessageChannel, signals: consuming SignalQueue,
         timer: consuming MonotonicTimer, loop: consuming ConnectionLoop
     ) {
         self.plan = plan
@@ -70,7 +79,8 @@ struct Guardian: ~Copyable {
         self.signals = signals
         self.timer = timer
         self.loop = loop
-        state = GuardianState(plan.deadlines, grace: plan.grace, sendsTerminateFirst: plan.sendsTerminateFirst)
+        state = GuardianState(
+            plan.deadlines, grace: plan.grace, sendsTerminateFirst: plan.sendsTerminateFirst, maxWait: plan.maxWait)
         jobControl = JobControl(runner: plan.runnerGroup)
     }
 
@@ -80,6 +90,7 @@ struct Guardian: ~Copyable {
         // A runner of partitions reads its channels only after this signal.
         if hasRunner { CurrentProcess.send(.child, to: CurrentProcess.parentID) }
         try timer.set(.never)
+        try CurrentProcess.resume(at: .never)
         while hasRunner, !state.isDismissed {
             try loop.wait(until: .never, into: &events)
             while try signals.next() != nil {}
@@ -92,24 +103,50 @@ struct Guardian: ~Copyable {
     private mutating func runCommand() throws(SystemError) -> GuardianMessage {
         // The runner may already have sent a renewal or the end of the lease.
         receiveMessages()
+        try CurrentProcess.resume(at: state.nextActionTime)
         // The lease may have expired while this process was starting.
         guard state.nextAction(now: SystemClocks.monotonic) == nil else {
             return .ended(.forciblyKilled, state.cause ?? .lease)
         }
         do throws(SystemError) { try start() } catch { return .executionFailed(errno: error.code.rawValue) }
         while try reapChildren() || hasOrphans {
+            if state.awaitsProcesses { checkAwaitedProcesses() }
             receiveMessages()
             // One action a turn: a round of killing may take longer than the pause before the next one, and the
             // processes that ended must be reaped in between (trap 56).
             if let order = state.nextAction(now: SystemClocks.monotonic) { perform(order) }
-            let nextCheck = mustPollGroup ? SystemClocks.monotonic + Self.groupCheckInterval : .never
             try timer.set(min(state.nextActionTime, nextCheck))
+            try CurrentProcess.resume(at: state.nextActionTime)
             try loop.wait(until: .never, into: &events)
             while try signals.next() != nil {}
         }
         jobControl.reclaimForeground(from: command)
         explainEnd()
-        return .ended(status ?? .forciblyKilled, state.cause ?? .finished)
+        return state.finalMessage(status ?? .forciblyKilled)
+    }
+
+    /// When to look for changes of processes that no signal reports.
+    private var nextCheck: MonotonicTime {
+        if mustPollGroup { return SystemClocks.monotonic + Self.groupCheckInterval }
+        return state.awaitsProcesses ? SystemClocks.monotonic + Self.sessionCheckInterval : .never
+    }
+
+    /// Ends the wait if no process is left in the command's session, and keeps the runner informed.
+    private mutating func checkAwaitedProcesses() {
+        let isWaiting = findAwaitedProcesses()
+        if !isWaiting { state.awaitedProcessesEnded(now: SystemClocks.monotonic) }
+        if isWaiting != hasAnnouncedWait { report(.awaitsProcesses(isWaiting)) }
+        hasAnnouncedWait = isWaiting
+    }
+
+    /// Returns whether a process may be left in the command's session, which is also the guardian's.
+    private mutating func findAwaitedProcesses() -> Bool {
+        guard Descendants.canBeSupervised else { return command.exists }
+        let table = ProcessTable.ownTree()
+        if !command.exists { isGroupEmpty = true }
+        let hasHiddenMember = !isGroupEmpty && !table.entries.contains { $0.group == command.id }
+        if !table.isComplete || hasHiddenMember { return true }
+        return table.descendantsInSession(of: CurrentProcess.id).contains { $0.id != signalProbeID }
     }
 
     /// Without a subreaper, the processes that outlast the command do not become children of this process.
@@ -117,28 +154,43 @@ struct Guardian: ~Copyable {
 
     private var hasOrphans: Bool { mustPollGroup && command.exists }
 
+    /// The name of the lease, for messages.
+    private var lease: String { printable(plan.claims.last?.name ?? "the lease") }
+
     /// Reports what the runner cannot know. This comes after the last KILL, which not even a short write may delay.
     private borrowing func explainEnd() {
-        let lease = printable(plan.claims.last?.name ?? "the lease")
         if state.cause == .runner {
             Runner.warn("the command of \(lease) was killed, because its leasehold run has ended")
         } else if let stoppedProcesses, !stoppedProcesses.isEmpty {
             let reason =
                 switch state.causeOfShortWait {
                 case .lease: "the lease was lost or revoked"
+                case .stop where state.cutoff == .limit: "one period of the job has passed"
                 case .stop: "a signal, --max-hold or the move of a partition has ended the wait"
                 case .runner: "its leasehold run has ended"
                 case .finished, nil: "the grace period was over"
                 }
+            let advice =
+                state.cutoff == nil
+                ? "if such a process must finish, let the command wait for it"
+                : "the work is unfinished, so the run has failed"
             Runner.warn(
                 "stopped \(printable(stoppedProcesses.joined(separator: ", "))), which the command of \(lease) had "
-                    + "left running, because \(reason); if such a process must finish, let the command wait for it")
+                    + "left running, because \(reason); \(advice)")
         }
     }
 
-    /// Names the first few processes that have outlasted the command.
-    private borrowing func describeRemainingProcesses() -> [String] {
-        let remaining = ProcessTable.ownTree().descendants(of: CurrentProcess.id).filter { $0.id != signalProbeID }
+    private borrowing func nameAwaitedProcesses() {
+        let names = describe(ProcessTable.ownTree().descendantsInSession(of: CurrentProcess.id))
+        let list = names.isEmpty ? "the processes" : printable(names.joined(separator: ", "))
+        Runner.warn(
+            "waiting for \(list), which the command of \(lease) has left running; if such a process is not part of the "
+                + "work, let the command kill it")
+    }
+
+    /// Names the first few of some processes that have outlasted the command.
+    private borrowing func describe(_ processes: [ProcessTable.Entry]) -> [String] {
+        let remaining = processes.filter { $0.id != signalProbeID }
         let named = remaining.prefix(8).map { "\($0.readName() ?? "process") (\($0.id))" }
         return remaining.count > named.count ? named + ["and \(remaining.count - named.count) more"] : named
     }
@@ -160,11 +212,19 @@ struct Guardian: ~Copyable {
         options.foregroundTerminal = jobControl.terminalForStart()
         if plan.isJob, jobControl.hasTerminal, Descendants.canBeSupervised { signalProbe = try SignalProbe() }
         signalProbeID = signalProbe?.process.id
+        // After the probe was started, because it would keep a copy of the switch.
+        if Descendants.canBeSupervised { killSwitch = try KillSwitch() }
+        var switchFailure: SystemError?
         let child = try ChildProcess.spawn(options) { id in
+            do throws(SystemError) { try killSwitch?.arm(for: ProcessGroup(id: id)) } catch {
+                switchFailure = error
+                CurrentProcess.send(.kill, to: id)
+            }
             signalProbe?.join(ProcessGroup(id: id))
             // If this process is killed, the runner must know which group to end.
             report(.started(id))
         }
+        if let switchFailure { throw switchFailure }
         command = ProcessGroup(id: child.id)
         for signal in earlySignals { forward(signal) }
     }
@@ -188,7 +248,10 @@ struct Guardian: ~Copyable {
             case .noChildren: return false
             case .noChange: return true
             case .ended(let id, let status):
-                if id == signalProbe?.process.id { signalProbe = nil }
+                if id == signalProbeID {
+                    signalProbe = nil
+                    signalProbeID = nil
+                }
                 guard id == command.id, self.status == nil else { continue }
                 report(.commandEnded(inForeground: jobControl.isInForeground(command)))
                 endSignalProbe()
@@ -196,7 +259,7 @@ struct Guardian: ~Copyable {
                 if case .killed(let number) = status, isRequestToEnd(Signal(number: number)) {
                     state.commandInterrupted(now: SystemClocks.monotonic)
                 }
-                state.commandExited(now: SystemClocks.monotonic)
+                state.commandExited(status, now: SystemClocks.monotonic)
                 // Ctrl-C must end the wait for the remaining processes, and they may ignore it.
                 jobControl.reclaimForeground(from: command)
             case .stopped(let id, let signal):
@@ -244,10 +307,11 @@ struct Guardian: ~Copyable {
     }
 
     private mutating func perform(_ order: GuardianState.Action) {
-        if state.cause == .finished, case .none = stoppedProcesses {
+        if order != .nameAwaited, state.cause == .finished, case .none = stoppedProcesses {
             // There is no time to look for names before KILL.
             let canName = order == .terminate && Descendants.canBeSupervised
-            stoppedProcesses = canName ? describeRemainingProcesses() : ["all processes"]
+            stoppedProcesses =
+                canName ? describe(ProcessTable.ownTree().descendants(of: CurrentProcess.id)) : ["all processes"]
         }
         switch order {
         // A stopped process cannot react to TERM before it continues.
@@ -257,6 +321,7 @@ struct Guardian: ~Copyable {
             // The process group ID can be reused once the command has been reaped.
             if status == nil { command.send(.kill) }
             Descendants.send([.kill], group: command.id, in: .ownTree())
+        case .nameAwaited: nameAwaitedProcesses()
         case .report: Runner.reportSurvivingProcesses(Descendants.send([], group: command.id) ?? 0)
         }
     }
@@ -272,9 +337,12 @@ struct Guardian: ~Copyable {
 
     /// Runs this process as a guardian if its arguments say so. Returns the exit status, or nil for any other process.
     static func runIfGuardian(_ words: [[UInt8]]) -> Int32? {
-        guard let plan = GuardianArguments(words) else { return nil }
+        guard words.count == 3, words[0] == Array(GuardianPlan.subcommand.utf8) else { return nil }
+        // The standard streams have the descriptors up to 2.
+        let descriptors = words[1...].compactMap { Int32(String(decoding: $0, as: UTF8.self)) }.filter { $0 > 2 }
+        guard descriptors.count == 2, let plan = GuardianPlan(File(owning: descriptors[1])) else { return nil }
         do throws(SystemError) {
-            var guardian = try Guardian.prepare(plan)
+            var guardian = try Guardian.prepare(plan, channel: descriptors[0])
             try guardian.run()
             return 0
         } catch {

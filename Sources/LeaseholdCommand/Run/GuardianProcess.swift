@@ -21,17 +21,19 @@ final class GuardianProcess {
         }
         // The commands of several partitions cannot share the terminal or the input.
         let isOnlyCommand = plan.partitionCount == nil
-        let guardian = GuardianArguments(
-            channel: ends.far.number, runnerGroup: isOnlyCommand ? .current : nil, deadlines: run.deadlines,
-            grace: plan.stopGrace,
-            sendsTerminateFirst: plan.sendsTerminateFirst, claims: claims, environment: environment,
-            command: plan.command)
-        var options = ChildProcess.Options(arguments: [])
-        options.rawArguments = guardian.words
+        let file = try GuardianPlan(
+            runnerGroup: isOnlyCommand ? .current : nil, deadlines: run.deadlines, grace: plan.stopGrace,
+            sendsTerminateFirst: plan.sendsTerminateFirst, maxWait: plan.maxWaitForProcesses, claims: claims,
+            environment: environment, command: plan.command
+        ).write()
+        defer { extendLifetime(file) }
+        let descriptors = [ends.far.number, file.number]
+        var options = ChildProcess.Options(
+            arguments: [GuardianPlan.processName, GuardianPlan.subcommand] + descriptors.map { "\($0)" })
         options.hasOwnGroup = true
         options.inheritsIgnoredSignals = true
         options.inheritsBlockedSignals = true
-        options.inheritedDescriptor = ends.far.number
+        options.inheritedDescriptors = descriptors
         let path = try CurrentProcess.respawnPath()
         if isOnlyCommand {
             id = try ChildProcess.spawn(executable: path, options).id

@@ -37,8 +37,8 @@ struct PartitionRunner: ~Copyable {
 
     /// Many requests fail together during an outage, and one warning is enough.
     private static var retryWarningInterval: Nanoseconds { .seconds(10) }
-    /// Each command takes a descriptor. With more partitions, the usual limit of 1,024 may not be enough.
-    private static var maxPartitionsWithUsualLimit: Int { 512 }
+    /// If the commands take more descriptors than this, the usual limit of 1,024 may not be enough.
+    private static var maxDescriptorsWithUsualLimit: Int { 512 }
 
     /// Creates a runner from the command line.
     static func prepare(_ plan: RunOptions, count: Int, _ arguments: Arguments) throws(CommandError) -> PartitionRunner
@@ -51,7 +51,9 @@ struct PartitionRunner: ~Copyable {
         } catch {
             throw CommandError(.nameInvalid, "the name of a group has 1 to \(GroupLeaseName.maxGroupBytes) bytes")
         }
-        if count > maxPartitionsWithUsualLimit { _ = CurrentProcess.raiseDescriptorLimit() }
+        // Each command takes a descriptor for its guardian, and one for the lock of its record file.
+        let descriptors = plan.acquire.wantsRecord ? 2 * count : count
+        if descriptors > maxDescriptorsWithUsualLimit { _ = CurrentProcess.raiseDescriptorLimit() }
         let commands: PartitionCommands
         do throws(SystemError) { commands = try PartitionCommands(plan) } catch { throw CommandError(error) }
         let signals: SignalQueue
@@ -140,7 +142,8 @@ struct PartitionRunner: ~Copyable {
         defer { command.recordFile?.remove() }
         let lease = command.grant.lease
         switch command.state.outcome {
-        case .leaseLostBeforeStart, nil: break
+        // The guardian of a partition awaits no processes, so it cuts no wait short.
+        case .leaseLostBeforeStart, .cutShort, nil: break
         case .ended(.exited(0)): worker.handleSuccess(of: command.partition)
         case .ended where command.state.hasLostGuardian:
             worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)

@@ -36,15 +36,20 @@ extension Subcommand {
             program. INT and QUIT go to its process group. leasehold run exits with the status of the command. If INT,
             TERM or HUP has ended the command or the wait, leasehold run dies of that signal after its cleanup. So a
             surrounding script stops if Ctrl-C kills the command. After another signal, leasehold run exits with 128 plus
-            the signal's number. When the command exits, the processes that it has left running get the grace period to
-            finish. Any that remain are stopped, with a warning. The lease is released after all of them have ended.
-            While it waits for the lease, leasehold run ignores USR1 and USR2, and also HUP unless it has a terminal.
+            the signal's number. While it waits for the lease, leasehold run ignores USR1 and USR2, and also HUP unless
+            it has a terminal.
+
+            If the command exits with 0 before any stop, leasehold run waits for the processes that are still in the
+            command's session, and names them after the grace period. With --once-per, it waits for one PERIOD at most.
+            If the wait is cut short, the run fails and saves no record. Daemons have left the session: they get the
+            grace period to finish, and are then stopped, with a warning. So are all remaining processes after a failure,
+            and with --partitions. The lease is released after all processes have ended.
 
             If renewals fail, they are retried. If no retry has succeeded when only the grace period of the lease is
             left, the command and all processes that it has started get TERM. They get KILL a twentieth of the TTL (at
             most 500ms) before the lease can be granted to another client. The same happens if leasehold run itself is
             stopped, and if the command is suspended with Ctrl-Z. If leasehold run is killed, the command is killed at
-            once.
+            once. On Linux, the command's process group also ends if its guardian process is killed or stopped too.
 
             Several leases are acquired in the byte order of their names, so that runs cannot deadlock each other.
             --wait covers all of them, and the loss of any lease ends the command. The command also gets LEASE_COUNT,
@@ -67,17 +72,16 @@ extension Subcommand {
             wait until it has ended. If it succeeds (exit 0), they exit with 0 and print nothing; otherwise the next
             machine runs it. Each run belongs to an occurrence: the most recent time at which the schedule was due. The
             occurrence has a name, such as 2026-12-29, which the command gets as LEASE_OCCURRENCE. Repeat cron's time
-            with --at, and its time zone with --zone. Otherwise occurrences begin at midnight in UTC, so a retry after
-            midnight can count as the next day's run, which is then skipped. The default of --wait is one PERIOD, or one
-            day with --once-for. With -o json, a skipped run prints the run that has succeeded. In an outage, leasehold run
-            tries to record a success while the lease is valid, for 5m at most. If that fails, the command runs again,
-            so it must tolerate a second run:
+            with --at, and its time zone with --zone. A PERIOD above an hour needs both. The default of --wait is one
+            PERIOD, or one day with --once-for. With -o json, a skipped run prints the run that has succeeded. In an
+            outage, leasehold run tries to record a success while the lease is valid, for 5m at most. If that fails, the
+            command runs again, so it must tolerate a second run:
 
               0 3 * * *  /usr/bin/leasehold run cron/report --once-per day --at 03:00 --zone UTC -- report
 
             With --record, LEASE_RECORD is the path of a file with the record of the lease, for example how far the
-            last run got. If the command exits with 0, a changed file is saved in the same step as the release, and a
-            removed file deletes the record. Otherwise the record stays as it was.
+            last run got. If the command exits with 0, a changed file is saved in the same step as the release.
+            Otherwise, and if the file is missing, the record stays as it was.
 
             With --budget-of, the command takes a member of a service down, and runs only while enough others are
             available (see leasehold acquire --help). The command should not exit until the member is registered again:
@@ -85,12 +89,14 @@ extension Subcommand {
               leasehold run drains/host-7 --wait forever --budget-of services/api --max-unavailable 1 -- ./upgrade.sh
 
             Exit 75 if the lease was not granted or the budget is exhausted, 79 if the lease was lost while the command
-            ran, 124 after --max-hold, 126 if the command cannot be executed, and 127 if it was not found. An interrupted
-            job ends by its signal even if its command exits with 0.
+            ran, 124 after --max-hold or if a job has waited one PERIOD for its processes, 126 if the command cannot be
+            executed, and 127 if it was not found. An interrupted job ends by its signal even if its command exits
+            with 0.
 
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
             that runs as another user, or that a service started for the command. So write sudo leasehold run, and never
-            use sudo in the command. The fencing token protects against such processes: the resource must refuse a token
+            use sudo in the command. Unless it runs as root, leasehold run refuses sudo, su, doas and pkexec as the
+            command, with exit 78. The fencing token protects against such processes: the resource must refuse a token
             lower than the highest it has seen. Where /proc hides processes, leasehold run exits with 78 before it
             acquires anything. On macOS, it supervises only the command's process group, so a process that leaves the
             group can outlive the lease.

@@ -57,9 +57,18 @@ struct RunOptions {
         }
         endpoints = arguments.namedEndpoints?.list ?? ClientVariable.defaultEndpoints
         command = arguments.commandLine
+        try Self.checkChangeOfUser(arguments)
         seesDescendants = try Self.checkSupervision(arguments)
         allowsHidden = arguments.has("allow-hidden")
         acquire.wantsRecord = arguments.has("record")
+    }
+
+    /// How long to wait for the processes that a successful command has left in its session. The next run of a periodic
+    /// job must get its turn, and so must the next command of a partition.
+    var maxWaitForProcesses: Wait {
+        guard partitionCount == nil else { return .none }
+        guard let period = acquire.job?.terms.period, period != .zero else { return .forever }
+        return .upTo(period)
     }
 
     /// Warns if only the command's process group can be supervised, unless the user has accepted that.
@@ -68,6 +77,20 @@ struct RunOptions {
         Runner.warn(
             "on this system, a process that leaves the command's process group, such as a daemon, can outlive the "
                 + "lease; --allow-hidden turns this warning off")
+    }
+
+    /// Throws if the command starts its work as another user, whose processes only root can kill.
+    private static func checkChangeOfUser(_ arguments: Arguments) throws(CommandError) {
+        guard !CurrentProcess.isRoot, !arguments.has("allow-hidden") else { return }
+        let fileName = arguments.commandLine.first?.split(separator: UInt8(ascii: "/")).last ?? []
+        let program = String(decoding: fileName, as: UTF8.self)
+        guard ["sudo", "su", "doas", "pkexec"].contains(program) else { return }
+        let run = "leasehold run \(printable(arguments.positionals.joined(separator: " "))) -- COMMAND"
+        let rightOrder = program == "su" ? "su -c '\(run)'" : "\(program) \(run)"
+        throw CommandError(
+            .processesHidden,
+            "the command was not started, because \(program) runs it as another user, so leasehold run could not end it "
+                + "when the lease is lost. Put \(program) first: \(rightOrder). To accept the risk, add --allow-hidden")
     }
 
     /// Returns whether all descendants can be found and killed. Throws if a setting of the system prevents that, unless

@@ -119,12 +119,19 @@ extension Runner {
     {
         switch outcome {
         case .ended(let status): return status
-        case .stopped:
+        case .cutShort(.signal): return .killed(signal: (terminationSignal ?? .terminate).number)
+        case .cutShort(.limit):
+            throw CommandError(
+                .maxHoldExceeded,
+                "the run of \(lease.name) has failed, because processes of its command were still running one period "
+                    + "after the command had exited; let the command wait for them, or kill them")
+        case .stopped, .cutShort(.stop):
             throw CommandError(
                 .maxHoldExceeded,
                 "the command was ended because it held \(plan.names.joined(separator: ", ")) for the "
                     + "\(formatDuration(plan.maxHold ?? .zero)) of --max-hold; find out why it took so long, or raise "
                     + "the limit")
+        case .cutShort(.lease): throw Self.lost(lease, nil, run)
         case .leaseLost(let reason): throw Self.lost(lease, reason, run)
         case .leaseLostBeforeStart(let reason): throw CommandError.lostBeforeStart(lease.name, reason)
         case .executionFailed(let code): throw plan.executionError(Errno(rawValue: code))

@@ -168,7 +168,7 @@ struct Runner: ~Copyable {
     ) throws(SystemError) -> RunnerState.Outcome {
         try session.loop.watch(channel)
         while true {
-            receiveMessages(channel, &run)
+            try receiveMessages(channel, &run)
             if run.mustKillAll(now: SystemClocks.monotonic) { try killAll(&run, guardian: guardian) }
             if let outcome = run.outcome {
                 // The command's group still has the terminal if the guardian was killed, or if exec has failed.
@@ -194,7 +194,7 @@ struct Runner: ~Copyable {
                 channel.send(order.bytes)
             }
             // The meaning of a signal depends on whether the command has ended before it.
-            receiveMessages(channel, &run)
+            try receiveMessages(channel, &run)
             try forwardSignals(to: channel, &run)
         }
     }
@@ -204,7 +204,9 @@ struct Runner: ~Copyable {
         run.recordTurn(dueAt: dueAt, failure: failure, now: SystemClocks.monotonic)
     }
 
-    private mutating func receiveMessages(_ channel: borrowing MessageChannel, _ run: inout RunnerState) {
+    private mutating func receiveMessages(_ channel: borrowing MessageChannel, _ run: inout RunnerState)
+        throws(SystemError)
+    {
         while !run.hasLostGuardian {
             switch channel.receive() {
             case .wouldBlock: return
@@ -214,6 +216,8 @@ struct Runner: ~Copyable {
                 if !run.hasLostGuardian { return }
             case .message(let bytes):
                 guard let event = GuardianMessage(bytes) else { continue }
+                // The awaited processes may have died of a signal that this process has not read yet.
+                if run.awaitsProcesses { try forwardSignals(to: channel, &run) }
                 run.handleMessage(event)
                 if event == .interrupted { terminationSignal = terminationSignal ?? .interrupt }
                 guard event == .stopped else { continue }
@@ -237,7 +241,10 @@ struct Runner: ~Copyable {
             case .child, .terminalOutput: break
             case .continue: resume(over: channel)
             default:
-                if isRequestToEnd(signal) { terminationSignal = signal }
+                if isRequestToEnd(signal) {
+                    terminationSignal = signal
+                    run.recordRequestToEnd()
+                }
                 if signal == .interrupt, run.hasCommandEnded { hasLateInterrupt = true }
                 channel.send(run.forward(signal: signal.number).bytes)
             }

@@ -92,7 +92,10 @@ extension ErrorCode {
             """
         case .malformed: "The request is not valid HTTP, or a node cannot decode it. Use matching versions"
         case .maxHoldExceeded:
-            "`run`: the command was ended after `--max-hold`. Find out why it took so long, or raise the limit"
+            """
+            `run`: the command was ended after `--max-hold`, or its processes outlasted it by one period \
+            of the job. Find out why it took so long
+            """
         case .moved:
             "Go and TypeScript: the work of a partition is stopped, because the partition goes to another worker"
         case .nameInvalid:
@@ -130,8 +133,9 @@ extension ErrorCode {
             """
         case .processesHidden:
             """
-            `run` cannot find or end all processes of a command here. See [Run \
-            commands](../use/running-commands.md#hidden-processes)
+            `run` cannot find or end all processes of a command, because they are \
+            [hidden](../use/running-commands.md#hidden-processes) or would belong to \
+            [another user](../use/running-commands.md#commands-that-need-root)
             """
         case .quarantined:
             """

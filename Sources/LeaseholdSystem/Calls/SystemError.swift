@@ -15,8 +15,9 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// The system calls that can fail, by the names of their manual pages.
 package enum SystemCall: String, Hashable, Sendable {
-    case bind, connect, epoll, eventfd, fsync, getrandom, kill, list, lock, mkdir, open, prctl, read, rename, rmdir
-    case signalfd, socketpair, spawn, stat, statvfs, thread, timerfd, truncate, unlink, waitpid, write
+    case bind, connect, epoll, eventfd, fcntl, fsync, getrandom, kill, list, lock, mkdir, open, pipe, prctl, read
+    case rename, rmdir, signalfd, socketpair, spawn, stat, statvfs, thread, timer, timerfd, truncate, unlink, waitpid
+    case write
 }
 
 package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConvertible {

@@ -45,6 +45,14 @@ package struct File: ~Copyable, Sendable {
             owning: try syscall(.open) { unsafe leasehold_open_at(directory.number, name, flags, 0o600) })
     }
 
+    /// Takes ownership of an open file, such as one that was inherited from the parent.
+    package init(owning number: Int32) { descriptor = FileDescriptor(owning: number) }
+
+    /// Creates an empty file without a name, to pass data to a child.
+    package static func anonymous() throws(SystemError) -> File {
+        File(owning: try syscall(.open) { leasehold_open_anonymous() })
+    }
+
     /// Whether the path leads to this file. Also true if that cannot be determined.
     package func isAt(_ path: String) -> Bool { unsafe leasehold_is_at(number, path) != 0 }
 

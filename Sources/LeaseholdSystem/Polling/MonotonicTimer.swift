@@ -14,8 +14,11 @@ package struct MonotonicTimer: ~Copyable {
 
     /// Sets the expiration time and replaces the previous one. `never` turns the timer off.
     package func set(_ time: MonotonicTime) throws(SystemError) {
-        // Zero would turn the timer off, and the kernel rejects values above the signed maximum.
-        let raw = time == .never ? 0 : min(max(time.rawValue, 1), UInt64(Int64.max))
-        _ = try syscall(.timerfd) { leasehold_timer_set(descriptor.number, raw) }
+        _ = try syscall(.timerfd) { leasehold_timer_set(descriptor.number, time.timerValue) }
     }
+}
+
+extension MonotonicTime {
+    /// The time for a timer of the kernel. Zero turns a timer off, and values above the signed maximum are rejected.
+    var timerValue: UInt64 { self == .never ? 0 : min(max(rawValue, 1), UInt64(Int64.max)) }
 }

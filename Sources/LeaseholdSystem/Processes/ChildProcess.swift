@@ -31,8 +31,8 @@ package struct ChildProcess: Hashable, Sendable {
         package var inheritsIgnoredSignals = false
         /// Whether the child inherits the signal mask of this thread, so that it misses no signal while it starts.
         package var inheritsBlockedSignals = false
-        /// A descriptor that stays open in the child, with the same number.
-        package var inheritedDescriptor: Int32?
+        /// Descriptors that stay open in the child, with the same numbers.
+        package var inheritedDescriptors: [Int32] = []
         /// The terminal whose foreground group becomes the child's own group.
         package var foregroundTerminal: Int32?
 
@@ -84,7 +84,6 @@ package struct ChildProcess: Hashable, Sendable {
             unsafe raw.dies_with_parent = options.diesWithParent ? 1 : 0
             unsafe raw.inherits_ignored_signals = options.inheritsIgnoredSignals ? 1 : 0
             unsafe raw.inherits_blocked_signals = options.inheritsBlockedSignals ? 1 : 0
-            unsafe raw.inherited_descriptor = options.inheritedDescriptor ?? -1
             unsafe raw.terminal = options.foregroundTerminal ?? -1
             if let beforeExec {
                 unsafe raw.context = Unmanaged.passUnretained(beforeExec).toOpaque()
@@ -94,7 +93,11 @@ package struct ChildProcess: Hashable, Sendable {
                 }
             }
             defer { extendLifetime(beforeExec) }
-            return unsafe leasehold_spawn(&raw)
+            return unsafe options.inheritedDescriptors.withUnsafeBufferPointer { descriptors in
+                unsafe raw.inherited_descriptors = descriptors.baseAddress
+                unsafe raw.inherited_count = descriptors.count
+                return unsafe leasehold_spawn(&raw)
+            }
         }
         return ChildProcess(id: id)
     }

@@ -1,9 +1,12 @@
 internal import CLeaseholdSystem
+package import LeaseholdBase
 
 package enum CurrentProcess {
     package static var id: Int32 { leasehold_process_id() }
     /// It changes when the parent ends.
     package static var parentID: Int32 { leasehold_parent_id() }
+    /// Whether the effective user is root.
+    package static var isRoot: Bool { leasehold_is_root() }
 
     package static func executablePath() throws(SystemError) -> String {
         var path = [CChar](repeating: 0, count: 4097)
@@ -149,6 +152,17 @@ package enum CurrentProcess {
     package static func residentBytes(of process: Int32? = nil) -> Int? {
         let bytes = leasehold_resident_bytes(process ?? id)
         return bytes < 0 ? nil : Int(bytes)
+    }
+
+    /// Makes the kernel send CONT to this process at a time, so that it runs then even if it has been stopped. Replaces
+    /// the previous time, and `never` turns the timer off. Does nothing with the portable backend.
+    ///
+    /// The signal repeats every 10 ms until the next call, because STOP may arrive just after it. The kernel repeats it
+    /// only if it is read from a ``SignalQueue``. Only one thread may call this.
+    package static func resume(at time: MonotonicTime) throws(SystemError) {
+        guard Descendants.canBeSupervised else { return }
+        let interval = UInt64(Nanoseconds.milliseconds(10).rawValue)
+        _ = try syscall(.timer) { leasehold_resume_at(time.timerValue, interval) }
     }
 
     /// Sends a signal to a process. Returns false if it does not exist.

@@ -7,11 +7,17 @@ package struct ProcessTable: Hashable, Sendable {
         package let parent: Int32
         /// The process group: the process ID of its leader.
         package let group: Int32
+        /// The session: the process ID of its leader. A daemon starts a session of its own.
+        package let session: Int32
+        /// Whether the process has ended, and only waits to be reaped.
+        package let isZombie: Bool
 
-        package init(id: Int32, parent: Int32, group: Int32) {
+        package init(id: Int32, parent: Int32, group: Int32, session: Int32, isZombie: Bool) {
             self.id = id
             self.parent = parent
             self.group = group
+            self.session = session
+            self.isZombie = isZombie
         }
 
         /// Reads the name of the program, of at most 15 bytes. Nil if the system does not show it.
@@ -53,7 +59,10 @@ package struct ProcessTable: Hashable, Sendable {
         let capacity = Int32(maxEntries)
         let count = unsafe isOwnTree ? leasehold_process_tree(list, capacity) : leasehold_processes(list, capacity)
         let processes = (0..<Int(max(count, 0))).map { unsafe list[$0] }
-        return ProcessTable(processes.map { Entry(id: $0.id, parent: $0.parent, group: $0.group) })
+        return ProcessTable(
+            processes.map {
+                Entry(id: $0.id, parent: $0.parent, group: $0.group, session: $0.session, isZombie: $0.is_zombie)
+            })
     }
 
     /// False if there are too many processes, or if the listing has failed, for example for lack of file descriptors.
@@ -76,6 +85,15 @@ package struct ProcessTable: Hashable, Sendable {
             }
         }
         return found
+    }
+
+    /// Returns the descendants of a process that are still in its session.
+    ///
+    /// Zombies are left out, because a daemon may never reap its child. But the zombies among the root's own children
+    /// count until it has reaped them: such a child may have started another process while the table was being read.
+    package func descendantsInSession(of root: Int32) -> [Entry] {
+        let session = entries.first { $0.id == root }?.session
+        return descendants(of: root).filter { $0.session == session && (!$0.isZombie || $0.parent == root) }
     }
 
     /// Returns the groups whose leader is among the processes, and the given group. No other processes are in them.

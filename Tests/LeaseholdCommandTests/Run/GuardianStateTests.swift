@@ -1,3 +1,4 @@
+import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 import TestSupport
@@ -13,8 +14,10 @@ final class GuardianStateTests: XCTestCase {
         CommandDeadlines(terminateAt: at(terminate), killAt: at(kill))
     }
 
-    static func state(_ terminate: Int64, _ kill: Int64, grace: Int64 = 100) -> GuardianState {
-        GuardianState(deadlines(terminate, kill), grace: .milliseconds(grace), sendsTerminateFirst: grace > 0)
+    static func state(_ terminate: Int64, _ kill: Int64, grace: Int64 = 100, maxWait: Wait = .forever) -> GuardianState
+    {
+        GuardianState(
+            deadlines(terminate, kill), grace: .milliseconds(grace), sendsTerminateFirst: grace > 0, maxWait: maxWait)
     }
 
     /// All actions until a time, if the guardian asks exactly when they are due.
@@ -97,13 +100,13 @@ final class GuardianStateTests: XCTestCase {
 
     func testTrap60_remainingProcessesAreEndedBeforeTheRelease() {
         var state = Self.state(200, 300, grace: 50)
-        state.commandExited(now: Self.at(10))
+        state.commandExited(.exited(1), now: Self.at(10))
         XCTAssertEqual(orders(&state, until: 110), ["terminate 60", "kill 110"])
         XCTAssertEqual(state.cause, .finished)
         // The end of the lease shortens the grace period.
         state = Self.state(200, 300, grace: 50)
         state.leaseRenewed(Self.deadlines(200, 250))
-        state.commandExited(now: Self.at(190))
+        state.commandExited(.exited(1), now: Self.at(190))
         XCTAssertEqual(orders(&state, until: 250), ["terminate 200", "kill 250"])
         XCTAssertEqual(state.cause, .finished)
     }
@@ -111,7 +114,7 @@ final class GuardianStateTests: XCTestCase {
     func testStopOrLossEndsTheWaitForRemainingProcesses() {
         func check(_ expected: [String], after event: (inout GuardianState) -> Void) {
             var state = Self.state(200, 300, grace: 50)
-            state.commandExited(now: Self.at(0))
+            state.commandExited(.exited(1), now: Self.at(0))
             event(&state)
             XCTAssertEqual(orders(&state, until: 60), expected)
             XCTAssertEqual(state.cause, .finished)
@@ -125,8 +128,55 @@ final class GuardianStateTests: XCTestCase {
         var state = Self.state(200, 300, grace: 50)
         state.commandInterrupted(now: Self.at(0))
         XCTAssertEqual(orders(&state, until: 100), [])
-        state.commandExited(now: Self.at(100))
+        state.commandExited(.exited(1), now: Self.at(100))
         XCTAssertEqual(orders(&state, until: 150), ["terminate 100", "kill 150"])
+    }
+
+    func testProcessesOfASuccessfulCommandAreAwaitedAndNamedOnce() {
+        var state = Self.state(9_000, 9_100, grace: 50)
+        state.commandExited(.exited(0), now: Self.at(10))
+        XCTAssertEqual(orders(&state, until: 5_000), ["nameAwaited 60"])
+        // Daemons get their grace period after that, and do not fail the run.
+        state.awaitedProcessesEnded(now: Self.at(5_000))
+        XCTAssertEqual(orders(&state, until: 5_100), ["terminate 5050", "kill 5100"])
+        XCTAssertEqual(state.finalMessage(.exited(0)), .ended(.exited(0), .finished))
+    }
+
+    func testWaitThatIsCutShortFailsTheRun() {
+        func check(_ cutoff: GuardianState.Cutoff, _ expected: [String], after event: (inout GuardianState) -> Void) {
+            var state = Self.state(900, 1_000, grace: 50, maxWait: .upTo(.milliseconds(500)))
+            state.commandExited(.exited(0), now: Self.at(0))
+            XCTAssertEqual(orders(&state, until: 100), ["nameAwaited 50"])
+            event(&state)
+            XCTAssertEqual(Array(orders(&state, until: 1_000).prefix(2)), expected)
+            state.awaitedProcessesEnded(now: Self.at(1_000))
+            XCTAssertEqual(state.finalMessage(.exited(0)), .cutShort(cutoff))
+        }
+        check(.limit, ["terminate 500", "kill 550"]) { _ in }
+        check(.signal, ["terminate 100", "kill 150"]) { $0.commandInterrupted(now: Self.at(100)) }
+        check(.stop, ["terminate 200", "kill 300"]) { $0.requestStop(Self.deadlines(200, 300)) }
+        check(.lease, ["terminate 200", "kill 300"]) { $0.leaseRenewed(Self.deadlines(200, 300)) }
+        check(.lease, ["kill 100", "kill 101"]) { $0.runnerExited(now: Self.at(100)) }
+        // A long grace period of a revocation does not lift the limit.
+        check(.lease, ["terminate 0", "kill 550"]) { $0.leaseEnds(by: Self.at(1_000)) }
+    }
+
+    func testNothingIsAwaitedAfterAFailureOrAStopOrForAPartition() {
+        func awaits(_ status: ExitStatus, maxWait: Wait = .forever, after event: (inout GuardianState) -> Void) -> Bool
+        {
+            var state = Self.state(200, 300, maxWait: maxWait)
+            event(&state)
+            _ = orders(&state, until: 10)
+            state.commandExited(status, now: Self.at(10))
+            return state.awaitsProcesses
+        }
+        XCTAssertTrue(awaits(.exited(0)) { $0.requestStop(Self.deadlines(100, 150)) })
+        XCTAssertFalse(awaits(.exited(0)) { $0.requestStop(Self.deadlines(5, 150)) })
+        XCTAssertFalse(awaits(.exited(0)) { $0.commandInterrupted(now: Self.at(0)) })
+        XCTAssertFalse(awaits(.exited(0)) { $0.leaseEnds(by: Self.at(100)) })
+        XCTAssertFalse(awaits(.exited(0), maxWait: .none) { _ in })
+        XCTAssertFalse(awaits(.exited(1)) { _ in })
+        XCTAssertFalse(awaits(.killed(signal: 9)) { _ in })
     }
 
     func testTrap56_everythingIsKilledWithoutARunner() {

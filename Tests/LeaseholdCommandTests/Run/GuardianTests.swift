@@ -19,7 +19,8 @@ final class GuardianTests: XCTestCase {
         let directory: String
 
         /// Runs a script under a lease that is held for an hour.
-        init(_ script: String, asksFirst: Bool = true) throws {
+        /// - Parameter maxWait: As in the plan: `forever`, or nanoseconds.
+        init(_ script: String, maxWait: String = "forever") throws {
             directory = "/tmp/leasehold-guardian-\(try SystemRandom.next())"
             try FileSystem.makeDirectory(directory)
             let ends = try MessageChannel.pair()
@@ -27,13 +28,17 @@ final class GuardianTests: XCTestCase {
             // The program is built into the same directory as the tests.
             let folder = try CurrentProcess.executablePath().split(separator: "/").dropLast().joined(separator: "/")
             let words = [
-                "leasehold", "guard", "\(ends.far.number)", "\(ProcessGroup.current.id)", "\(end)", "\(end)",
-                "3600000000000",
-                asksFirst ? "term" : "kill", "LEASE_TOKEN=7 8", "--", "sh", "-c", script,
+                "\(ProcessGroup.current.id)", "\(end)", "\(end)", "3600000000000", "term", maxWait, "LEASE_TOKEN=7 8",
+                "--", "sh", "-c", script,
             ]
-            var options = ChildProcess.Options(arguments: words)
+            let plan = try File.anonymous()
+            defer { extendLifetime(plan) }
+            let bytes: [UInt8] = words.flatMap { Array($0.utf8) + [0] }
+            try plan.write(bytes.span.bytes, at: 0)
+            let descriptors = [ends.far.number, plan.number]
+            var options = ChildProcess.Options(arguments: ["leasehold", "guard"] + descriptors.map { "\($0)" })
             options.directory = directory
-            options.inheritedDescriptor = ends.far.number
+            options.inheritedDescriptors = descriptors
             options.hasOwnGroup = true
             process = try ChildProcess.spawn(executable: "/\(folder)/leasehold", options)
             channel = ends.takeNearEnd()
@@ -131,6 +136,15 @@ final class GuardianTests: XCTestCase {
         try guardian.started()
         XCTAssertEqual(guardian.end(), .ended(.exited(5), .finished))
         XCTAssertEqual(try FileSystem.readAll("\(guardian.directory)/finished"), Array("yes\n".utf8))
+        XCTAssertFalse(try guardian.isAlive("far"))
+        try guardian.dismiss()
+    }
+
+    func testWaitForRemainingProcessesEndsAtItsLimit() throws {
+        let guardian = try Started("sleep 1000 & echo $! > far", maxWait: "1000000")
+        try guardian.started()
+        XCTAssertEqual(guardian.end(), .awaitsProcesses(true))
+        XCTAssertEqual(guardian.next(), .cutShort(.limit))
         XCTAssertFalse(try guardian.isAlive("far"))
         try guardian.dismiss()
     }

@@ -130,6 +130,33 @@ final class RunnerStateTests: XCTestCase {
         XCTAssertEqual(run.outcome, .executionFailed(errno: Errno.notFound.rawValue))
     }
 
+    func testUnfinishedWorkIsNoSuccess() {
+        func outcome(after event: (inout RunnerState) -> Void) -> RunnerState.Outcome? {
+            var run = run
+            run.handleMessage(.started(7))
+            run.handleMessage(.awaitsProcesses(true))
+            event(&run)
+            run.handleMessage(.ended(.exited(0), .finished))
+            return run.outcome
+        }
+        XCTAssertEqual(outcome { $0.handleMessage(.cutShort(.limit)) }, .cutShort(.limit))
+        XCTAssertFalse(RunnerState.Outcome.cutShort(.stop).savesRecord)
+        XCTAssertEqual(outcome { $0.handleMessage(.cutShort(.lease)) }, .leaseLost(nil))
+        // A supervisor's signal has ended the processes before the guardian has heard of it.
+        XCTAssertEqual(outcome { $0.recordRequestToEnd() }, .cutShort(.signal))
+        let afterTheWait = outcome { run in
+            run.handleMessage(.awaitsProcesses(false))
+            run.recordRequestToEnd()
+        }
+        XCTAssertEqual(afterTheWait, .ended(.exited(0)))
+        let withoutGuardian = outcome { run in
+            run.handleGuardianExit()
+            run.recordExit(of: 7, .exited(0))
+            run.handleAllExited()
+        }
+        XCTAssertEqual(withoutGuardian, .ended(.forciblyKilled))
+    }
+
     func testEarliestOfSeveralLeasesSetsTheDeadlines() {
         var run = RunnerState(heldUntil: [Self.at(1_000), Self.at(1_200)], ttl: .seconds(1), grace: .milliseconds(250))
         let renewal = run.handleLeaseState(.held(until: Self.at(1_500)), of: 0, now: Self.at(500))
@@ -177,7 +204,7 @@ final class RunnerStateTests: XCTestCase {
         let message: [GuardianMessage] = [
             .started(4711), .executionFailed(errno: Errno.notFound.rawValue), .stopped, .ended(.exited(255), .finished),
             .ended(.exited(0), .lease),
-            .ended(.killed(signal: 9), .runner),
+            .ended(.killed(signal: 9), .runner), .awaitsProcesses(true), .awaitsProcesses(false), .cutShort(.limit),
         ]
         for item in message { XCTAssertEqual(GuardianMessage(item.bytes), item) }
         for bytes in [[], [UInt8](repeating: 0, count: 24), [UInt8](repeating: 1, count: 23)] {

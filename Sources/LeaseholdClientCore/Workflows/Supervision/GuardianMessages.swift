@@ -58,6 +58,10 @@ package enum GuardianMessage: Hashable, Sendable {
     case commandEnded(inForeground: Bool)
     /// The command and all of its descendants have ended. The status is the command's own.
     case ended(ExitStatus, GuardianState.Cause)
+    /// The command has exited with 0, and the guardian has begun or finished waiting for the processes of its session.
+    case awaitsProcesses(Bool)
+    /// In place of `ended`: the command has exited with 0, but awaited processes had to be ended.
+    case cutShort(GuardianState.Cutoff)
 
     /// The encoded message.
     package var bytes: [UInt8] {
@@ -69,6 +73,8 @@ package enum GuardianMessage: Hashable, Sendable {
         case .ended(.killed(let signal), let cause): encode(5, UInt64(signal), UInt64(cause.rawValue))
         case .interrupted: encode(6)
         case .commandEnded(let inForeground): encode(7, inForeground ? 1 : 0)
+        case .awaitsProcesses(let isWaiting): encode(8, isWaiting ? 1 : 0)
+        case .cutShort(let cutoff): encode(9, UInt64(cutoff.rawValue))
         }
     }
 
@@ -85,6 +91,10 @@ package enum GuardianMessage: Hashable, Sendable {
         case (5, let cause?): self = .ended(.killed(signal: number), cause)
         case (6, _): self = .interrupted
         case (7, _): self = .commandEnded(inForeground: first == 1)
+        case (8, _): self = .awaitsProcesses(first == 1)
+        case (9, _):
+            guard let cutoff = GuardianState.Cutoff(rawValue: UInt8(truncatingIfNeeded: first)) else { return nil }
+            self = .cutShort(cutoff)
         default: return nil
         }
     }

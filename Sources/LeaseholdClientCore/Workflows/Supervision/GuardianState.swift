@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 /// The guardian's decisions, without processes or clocks: when to end the processes that run under a lease.
@@ -7,7 +8,11 @@ package import LeaseholdBase
 ///
 ///     running ──(deadline, stop, or end of the lease)────▶ terminating ──(grace is over)──▶ killing, repeatedly
 ///        └──────────────────────────(runner is gone)────────────────────────────────────────────▲
-package struct GuardianState: Hashable, Sendable {
+///
+/// A command that exits with 0 before any stop may not have finished its work: bash does not wait for `>(gzip > file)`,
+/// for example. So the guardian *awaits* the processes that are still in the command's session. If it has to end them, the
+/// run fails (trap 60). Daemons have left the session, and are not part of the work.
+package struct GuardianState: Sendable {
     /// What to do with every process.
     package enum Action: Hashable, Sendable {
         /// Send TERM.
@@ -16,12 +21,14 @@ package struct GuardianState: Hashable, Sendable {
         case kill
         /// Report, once, that some processes survived KILL.
         case report
+        /// Name, once, the processes that are still awaited after the grace period.
+        case nameAwaited
     }
 
     /// Why the processes are ended.
     package enum Cause: UInt8, Hashable, Sendable {
-        /// The command ended by itself. Its own status is the result of the run, even if the guardian later has to end
-        /// processes that the command left behind.
+        /// The command ended by itself. Its own status is the result of the run, unless the guardian later has to end
+        /// awaited processes.
         case finished
         /// The lease was not renewed in time, or has ended.
         case lease
@@ -29,6 +36,18 @@ package struct GuardianState: Hashable, Sendable {
         case runner
         /// The time of a requested stop has come. The lease is still held.
         case stop
+    }
+
+    /// What has cut the wait for the awaited processes short.
+    package enum Cutoff: UInt8, Hashable, Sendable {
+        /// The lease was not renewed in time, has ended, or has no runner any more.
+        case lease
+        /// A signal has asked the run to end.
+        case signal
+        /// The time of a requested stop has come.
+        case stop
+        /// The wait has reached its limit.
+        case limit
     }
 
     private enum Phase: Hashable {
@@ -45,7 +64,11 @@ package struct GuardianState: Hashable, Sendable {
     /// After the command has exited, the guardian waits for the processes that it left behind. This is the event that
     /// cut that wait short, or nil if no event did.
     package private(set) var causeOfShortWait: Cause?
-    /// When the wait for the processes that the command left behind ends, unless an event cuts it short.
+    /// While processes are awaited: when to name them, and when to give them up.
+    private var awaited: (nameAt: MonotonicTime, giveUpAt: MonotonicTime)?
+    /// Set if awaited processes are ended, so that the command's work is unfinished.
+    package private(set) var cutoff: Cutoff?
+    /// When the grace period ends for the remaining processes that are not awaited, unless an event cuts it short.
     private var endOfWait = MonotonicTime.never
     /// Whether the runner no longer needs the guardian. Until then, the guardian keeps running even after the command
     /// has ended, so that it can release the leases if the runner dies.
@@ -60,6 +83,7 @@ package struct GuardianState: Hashable, Sendable {
     private var hasReportedSurvivors = false
     private let grace: Nanoseconds
     private let sendsTerminateFirst: Bool
+    private let maxWait: Wait
 
     /// How long killed processes may take to end before they are reported.
     private static var reportDelay: Nanoseconds { .seconds(5) }
@@ -69,13 +93,15 @@ package struct GuardianState: Hashable, Sendable {
 
     /// Starts with the deadlines of the granted lease.
     /// - Parameters:
-    ///   - grace: How long processes that the command leaves behind may run before they get TERM. They get KILL after
-    ///     the same time again.
+    ///   - grace: How long processes that the command leaves behind may run before they get TERM, unless they are
+    ///     awaited. They get KILL after the same time again.
     ///   - sendsTerminateFirst: Whether to send TERM at all when the lease ends.
-    package init(_ deadlines: CommandDeadlines, grace: Nanoseconds, sendsTerminateFirst: Bool) {
+    ///   - maxWait: How long processes are awaited after the command has exited with 0.
+    package init(_ deadlines: CommandDeadlines, grace: Nanoseconds, sendsTerminateFirst: Bool, maxWait: Wait) {
         self.deadlines = deadlines
         self.grace = grace
         self.sendsTerminateFirst = sendsTerminateFirst
+        self.maxWait = maxWait
     }
 
     /// The runner has sent a message. The caller handles `signal` and `resume`.
@@ -113,19 +139,41 @@ package struct GuardianState: Hashable, Sendable {
         if stop.terminateAt < self.stop.terminateAt { self.stop = stop }
     }
 
-    /// Records that the command's own process has ended. Processes that it started get the grace period to finish. For
-    /// example, bash does not wait for `>(gzip > file)`, and an immediate TERM would truncate that file.
-    package mutating func commandExited(now: MonotonicTime) {
+    /// Records that the command's own process has ended. If the guardian then ``awaitsProcesses``, the caller must look
+    /// for them before each further event. Otherwise the remaining processes get the grace period to finish.
+    package mutating func commandExited(_ status: ExitStatus, now: MonotonicTime) {
+        let hasSucceededBeforeAnyStop = status == .exited(0) && cause == nil && !isInterrupted
         if cause == nil { cause = .finished }
-        endOfWait = min(endOfWait, now + grace)
-        stopRemainingProcesses(at: isInterrupted ? now : endOfWait)
+        switch maxWait {
+        case .upTo(let limit) where hasSucceededBeforeAnyStop: awaited = (nameAt: now + grace, giveUpAt: now + limit)
+        case .forever where hasSucceededBeforeAnyStop: awaited = (nameAt: now + grace, giveUpAt: .never)
+        default: beginGracePeriod(now: now)
+        }
+    }
+
+    /// Whether the run lasts until no process is left in the command's session.
+    package var awaitsProcesses: Bool { awaited != nil }
+
+    /// Records that no process is left in the command's session. The others get the grace period to finish.
+    package mutating func awaitedProcessesEnded(now: MonotonicTime) {
+        if awaited.take() != nil { beginGracePeriod(now: now) }
     }
 
     /// Records that a signal has asked the command to end. Processes that the command leaves behind then get TERM
     /// without waiting for the grace period.
     package mutating func commandInterrupted(now: MonotonicTime) {
         isInterrupted = true
+        cutWaitShort(by: .signal)
         if cause == .finished { stopRemainingProcesses(at: now) }
+    }
+
+    private mutating func cutWaitShort(by cutoff: Cutoff) {
+        if awaited.take() != nil { self.cutoff = cutoff }
+    }
+
+    private mutating func beginGracePeriod(now: MonotonicTime) {
+        endOfWait = min(endOfWait, now + grace)
+        stopRemainingProcesses(at: isInterrupted ? now : endOfWait)
     }
 
     private mutating func stopRemainingProcesses(at time: MonotonicTime) {
@@ -135,6 +183,7 @@ package struct GuardianState: Hashable, Sendable {
     /// Records that the runner is gone. All processes are killed at once, because nothing renews the lease or reports
     /// the command's status any more.
     package mutating func runnerExited(now: MonotonicTime) {
+        cutWaitShort(by: .lease)
         if cause == nil { cause = .runner }
         if cause == .finished, phase == .running { causeOfShortWait = .runner }
         if case .killing = phase { return }
@@ -143,6 +192,8 @@ package struct GuardianState: Hashable, Sendable {
 
     private mutating func beginEndOfLease() {
         guard phase == .running else { return }
+        if let awaited { stopRemainingProcesses(at: awaited.giveUpAt) }
+        cutWaitShort(by: .lease)
         if cause == nil { cause = .lease }
         if cause == .finished { causeOfShortWait = .lease }
         // If the command has already exited, keep the earlier deadline of the processes that it left behind. A revoked
@@ -156,7 +207,15 @@ package struct GuardianState: Hashable, Sendable {
         switch phase {
         case .running:
             if now < nextActionTime { return nil }
-            if stop.terminateAt < min(deadlines.terminateAt, deadlines.killAt) {
+            if let awaited, now < endOfRunning {
+                guard now >= awaited.giveUpAt else {
+                    self.awaited?.nameAt = .never
+                    return .nameAwaited
+                }
+                cutWaitShort(by: .limit)
+                stopRemainingProcesses(at: now)
+            } else if stop.terminateAt < min(deadlines.terminateAt, deadlines.killAt) {
+                cutWaitShort(by: .stop)
                 if cause == nil { cause = .stop }
                 if cause == .finished, stop.terminateAt < endOfWait { causeOfShortWait = .stop }
                 phase = .terminateDue(by: stop.killAt)
@@ -182,10 +241,21 @@ package struct GuardianState: Hashable, Sendable {
         }
     }
 
+    /// When the lease or a requested stop ends the processes.
+    private var endOfRunning: MonotonicTime { min(deadlines.terminateAt, deadlines.killAt, stop.terminateAt) }
+
+    /// The message for the runner, once all processes of a command with this status have ended.
+    package func finalMessage(_ status: ExitStatus) -> GuardianMessage {
+        #if PLANTED_BUGS
+        if planted(.cutOffWorkSucceeds) { return .ended(status, cause ?? .finished) }
+        #endif
+        return cutoff.map(GuardianMessage.cutShort) ?? .ended(status, cause ?? .finished)
+    }
+
     /// When to ask for the next action if no event comes before.
     package var nextActionTime: MonotonicTime {
         switch phase {
-        case .running: min(deadlines.terminateAt, deadlines.killAt, stop.terminateAt)
+        case .running: min(endOfRunning, awaited?.nameAt ?? .never, awaited?.giveUpAt ?? .never)
         case .terminateDue: .zero
         case .terminated(let end): min(end, deadlines.killAt)
         case .killing(_, let next, _): next

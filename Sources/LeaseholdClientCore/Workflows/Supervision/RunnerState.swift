@@ -9,6 +9,8 @@ package struct RunnerState: Sendable {
         case ended(ExitStatus)
         /// The command ended with this status after a requested stop.
         case stopped(ExitStatus)
+        /// The command exited with 0, but the processes that went on with its work were ended. The lease is still held.
+        case cutShort(GuardianState.Cutoff)
         /// The lease was lost, and the command was ended because of it.
         case leaseLost(LossReason?)
         /// The lease was lost before the command was started.
@@ -27,6 +29,10 @@ package struct RunnerState: Sendable {
     package private(set) var hasLostGuardian = false
     /// Whether the command itself has ended, so that it can no longer react to a signal.
     package private(set) var hasCommandEnded = false
+    /// Whether the guardian waits for processes that the command has left in its session.
+    package private(set) var awaitsProcesses = false
+    /// Whether a signal has asked the run to end during that wait.
+    private var isWaitInterrupted = false
     /// The command's process ID, once the guardian has reported it.
     package private(set) var commandID: Int32?
     /// Why the lease had not been renewed when the command's TERM deadline passed. It is set once, and later renewals
@@ -133,6 +139,13 @@ package struct RunnerState: Sendable {
         return .signal(number: number)
     }
 
+    /// A signal has asked the run to end. While the guardian ``awaitsProcesses``, call this before handling its next
+    /// message: a supervisor signals all processes of a service, so the awaited ones may die before the guardian hears of
+    /// the signal.
+    package mutating func recordRequestToEnd() {
+        if awaitsProcesses { isWaitInterrupted = true }
+    }
+
     /// Whether the command has died of a signal that came from its terminal, as far as the runner can tell.
     package func wasKilledAtTerminal(bySignal number: Int32) -> Bool {
         outcome == .ended(.killed(signal: number)) && hasEndedInForeground && !forwardedSignals.contains(number)
@@ -147,7 +160,10 @@ package struct RunnerState: Sendable {
         case .commandEnded(let inForeground):
             hasCommandEnded = true
             hasEndedInForeground = inForeground
-        case .ended(let status, .finished): finish(.ended(status))
+        case .awaitsProcesses(let isWaiting): awaitsProcesses = isWaiting
+        case .cutShort(.lease): finish(.leaseLost(loss?.reason))
+        case .cutShort(let cutoff): finish(.cutShort(cutoff))
+        case .ended(let status, .finished): finish(isWaitInterrupted ? .cutShort(.signal) : .ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
         // Without a process ID, the command never started: the guardian always sends `started` before `ended`.
         case .ended(_, .lease) where commandID == nil: finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))
@@ -190,7 +206,8 @@ package struct RunnerState: Sendable {
 
     /// A child process has ended.
     package mutating func recordExit(of id: Int32, _ status: ExitStatus) {
-        if id == commandID { self.status = status }
+        // Exit 0 proves nothing here, because the runner kills the processes that would have been awaited.
+        if id == commandID, status != .exited(0) { self.status = status }
     }
 
     /// All processes of the command are gone.

@@ -12,6 +12,7 @@ from harness.gateway import API, Caller, start_http
 from harness.manual import examples
 from harness.paths import PYTHON_CLIENT
 from harness.python_client import environment
+from harness.stage import Stage
 from harness.timing import wait_for
 
 #: What each example prints, by its heading, language and number.
@@ -50,17 +51,42 @@ def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
     assert Caller(address).get(API + "leases")["leases"] == []
 
 
-def test_tests_of_the_manual_pass_with_the_fixture_and_leave_no_files(stage):
+def run_pytest(stage: Stage, source: str, **settings: str) -> str:
+    """Runs tests with the plugin. Checks that they pass and leave no files, and returns the output."""
     folder = pathlib.Path(stage.directory)
-    (folder / "test_consumer.py").write_text(EXAMPLES["Test your code", "python", 0])
+    (folder / "test_program.py").write_text(source)
     (folder / "leasehold").symlink_to(stage.binary)
     (folder / "temporary").mkdir()
     plugin = tomllib.loads((PYTHON_CLIENT / "pyproject.toml").read_text())["project"]["entry-points"]["pytest11"]["leasehold"]
-    # The settings of another cluster must not reach the server or its clients.
-    variables = environment(
-        os.environ["PYTHONPATH"], PATH=str(folder), TMPDIR=str(folder / "temporary"), LEASEHOLD_TLS="/missing"
-    )
-    command = [sys.executable, "-B", "-m", "pytest", "-q", "-W", "error", "-p", plugin, "test_consumer.py"]
+    variables = environment(os.environ["PYTHONPATH"], PATH=str(folder), TMPDIR=str(folder / "temporary"), **settings)
+    command = [sys.executable, "-B", "-m", "pytest", "-q", "-W", "error", "-p", plugin, "test_program.py"]
     status, output, error = processes.run(command, 90, cwd=folder, env=variables)
-    assert status == 0 and "3 passed" in output, output + error
+    assert status == 0, output + error
     assert not list((folder / "temporary").iterdir())
+    return output
+
+
+def test_tests_of_the_manual_pass_with_the_fixture_and_leave_no_files(stage):
+    # The settings of another cluster must not reach the server or its clients.
+    assert "3 passed" in run_pytest(stage, EXAMPLES["Test your code", "python", 0], LEASEHOLD_TLS="/missing")
+
+
+EARLIER_CLIENT = """
+import leasehold, pytest
+client = leasehold.Client()
+
+def run(client):
+    return client.run_job("invoices", lambda lease: None, once_for="today").ran
+
+def test_with_the_fixture(leasehold_server):
+    with pytest.raises(leasehold.LeaseholdError, match="leasehold_server.client.*usage"):
+        run(client)
+    assert run(leasehold.Client())
+
+def test_after_the_fixture():
+    assert run(client)
+"""
+
+
+def test_fixture_keeps_an_earlier_client_from_the_cluster_of_the_environment(address: str, stage: Stage) -> None:
+    assert "2 passed" in run_pytest(stage, EARLIER_CLIENT, LEASEHOLD_ENDPOINTS=f"http://{address}")

@@ -80,7 +80,7 @@ def pipe(state):
 
 def expect_end_before_successor(cluster, name, process, statuses):
     """Waits for a lease, and expects its holder to have ended by then."""
-    command = [cluster.binary, "acquire", name, "--wait", "20s", "--endpoints", cluster.endpoints]
+    command = [cluster.binary, "acquire", name, "--ttl", "15s", "--wait", "20s", "--endpoints", cluster.endpoints]
     assert processes.run(command, 30)[0] == 0, f"exit status of the successor of {name}"
     assert process.poll() in statuses, f"the holder of {name} has the status {process.poll()} at the next grant"
 

@@ -80,8 +80,8 @@ package enum JobSchedule {
         if name == "UTC" { return .utc }
         // The database has these two names, but as fixed offsets. A scheduler in their regions fires an hour earlier in
         // summer, which could fall into the previous occurrence.
-        if name == "EST" || name == "MST" {
-            let region = name == "EST" ? "America/New_York" : "America/Denver or America/Phoenix"
+        if ["est", "mst"].contains(name.asciiLowercased) {
+            let region = name.asciiLowercased == "est" ? "America/New_York" : "America/Denver or America/Phoenix"
             throw .refused(
                 .argumentInvalid(
                     "the time zone '\(name)' has no daylight saving time: use the region of your scheduler, such as "

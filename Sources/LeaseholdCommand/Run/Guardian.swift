@@ -26,7 +26,8 @@ struct Guardian: ~Copyable {
     private var jobControl: JobControl
     private var command = ProcessGroup(id: 0)
     private var status: ExitStatus?
-    /// For a job at a terminal: a process in the command's group, until the command has ended.
+    /// A process in the command's group, until the command has ended. Only at a terminal, and if it matters whether the
+    /// command was interrupted.
     private var signalProbe: SignalProbe?
     /// The ID of that process. It may outlast the command while it is being killed, but no warning should name it.
     private var signalProbeID: Int32?
@@ -118,11 +119,17 @@ struct Guardian: ~Copyable {
             try timer.set(min(state.nextActionTime, nextCheck))
             try CurrentProcess.resume(at: state.nextActionTime)
             try loop.wait(until: .never, into: &events)
-            while try signals.next() != nil {}
+            try readSignals()
         }
         jobControl.reclaimForeground(from: command)
         explainEnd()
         return state.finalMessage(status ?? .forciblyKilled)
+    }
+
+    private mutating func readSignals() throws(SystemError) {
+        while let signal = try signals.next() {
+            if isRequestToEnd(signal) { state.guardianSignalled() }
+        }
     }
 
     /// When to look for changes of processes that no signal reports.
@@ -135,6 +142,8 @@ struct Guardian: ~Copyable {
     private mutating func checkAwaitedProcesses() {
         let isWaiting = findAwaitedProcesses()
         if !isWaiting { state.awaitedProcessesEnded(now: SystemClocks.monotonic) }
+        // The runner would take its own copy of that signal for the end of the wait.
+        guard !state.expectsInterruption else { return }
         if isWaiting != hasAnnouncedWait { report(.awaitsProcesses(isWaiting)) }
         hasAnnouncedWait = isWaiting
     }
@@ -146,7 +155,13 @@ struct Guardian: ~Copyable {
         if !command.exists { isGroupEmpty = true }
         let hasHiddenMember = !isGroupEmpty && !table.entries.contains { $0.group == command.id }
         if !table.isComplete || hasHiddenMember { return true }
-        return table.descendantsInSession(of: CurrentProcess.id).contains { $0.id != signalProbeID }
+        return work(in: table).contains { $0.id != signalProbeID }
+    }
+
+    /// The processes that are part of the command's work. `su` and `sudo` start theirs in a new session.
+    private borrowing func work(in table: ProcessTable) -> [ProcessTable.Entry] {
+        table.descendantsInSession(
+            of: CurrentProcess.id, includingLeaderless: UserSwitch.program(of: plan.command) != nil)
     }
 
     /// Without a subreaper, the processes that outlast the command do not become children of this process.
@@ -181,7 +196,7 @@ struct Guardian: ~Copyable {
     }
 
     private borrowing func nameAwaitedProcesses() {
-        let names = describe(ProcessTable.ownTree().descendantsInSession(of: CurrentProcess.id))
+        let names = describe(work(in: .ownTree()))
         let list = names.isEmpty ? "the processes" : printable(names.joined(separator: ", "))
         Runner.warn(
             "waiting for \(list), which the command of \(lease) has left running; if such a process is not part of the "
@@ -210,7 +225,9 @@ struct Guardian: ~Copyable {
         options.diesWithParent = Descendants.canBeSupervised
         options.inheritsIgnoredSignals = true
         options.foregroundTerminal = jobControl.terminalForStart()
-        if plan.isJob, jobControl.hasTerminal, Descendants.canBeSupervised { signalProbe = try SignalProbe() }
+        if plan.isJob || plan.maxWait != .none, jobControl.hasTerminal, Descendants.canBeSupervised {
+            signalProbe = try SignalProbe()
+        }
         signalProbeID = signalProbe?.process.id
         // After the probe was started, because it would keep a copy of the switch.
         if Descendants.canBeSupervised { killSwitch = try KillSwitch() }
@@ -259,6 +276,9 @@ struct Guardian: ~Copyable {
                 if case .killed(let number) = status, isRequestToEnd(Signal(number: number)) {
                     state.commandInterrupted(now: SystemClocks.monotonic)
                 }
+                // The command may have exited because of a signal that is still unread here.
+                try readSignals()
+                receiveMessages()
                 state.commandExited(status, now: SystemClocks.monotonic)
                 // Ctrl-C must end the wait for the remaining processes, and they may ignore it.
                 jobControl.reclaimForeground(from: command)

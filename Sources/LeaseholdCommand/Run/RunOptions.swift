@@ -82,9 +82,7 @@ struct RunOptions {
     /// Throws if the command starts its work as another user, whose processes only root can kill.
     private static func checkChangeOfUser(_ arguments: Arguments) throws(CommandError) {
         guard !CurrentProcess.isRoot, !arguments.has("allow-hidden") else { return }
-        let fileName = arguments.commandLine.first?.split(separator: UInt8(ascii: "/")).last ?? []
-        let program = String(decoding: fileName, as: UTF8.self)
-        guard ["sudo", "su", "doas", "pkexec"].contains(program) else { return }
+        guard let program = UserSwitch.program(of: arguments.commandLine) else { return }
         let run = "leasehold run \(printable(arguments.positionals.joined(separator: " "))) -- COMMAND"
         let rightOrder = program == "su" ? "su -c '\(run)'" : "\(program) \(run)"
         throw CommandError(

@@ -91,9 +91,13 @@ package struct ProcessTable: Hashable, Sendable {
     ///
     /// Zombies are left out, because a daemon may never reap its child. But the zombies among the root's own children
     /// count until it has reaped them: such a child may have started another process while the table was being read.
-    package func descendantsInSession(of root: Int32) -> [Entry] {
+    /// - Parameter includingLeaderless: Whether to add those in other sessions whose leader has exited. Most daemons
+    ///   lead their own session.
+    package func descendantsInSession(of root: Int32, includingLeaderless: Bool = false) -> [Entry] {
         let session = entries.first { $0.id == root }?.session
-        return descendants(of: root).filter { $0.session == session && (!$0.isZombie || $0.parent == root) }
+        let processes = descendants(of: root).filter { !$0.isZombie || $0.parent == root }
+        let ids = Set(processes.map(\.id))
+        return processes.filter { $0.session == session || (includingLeaderless && !ids.contains($0.session)) }
     }
 
     /// Returns the groups whose leader is among the processes, and the given group. No other processes are in them.

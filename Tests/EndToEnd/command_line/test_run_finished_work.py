@@ -90,6 +90,58 @@ def test_job_fails_if_the_wait_is_cut_short(line, tmp_path, event, status):
     check_job_has_failed(line, tmp_path.name)
 
 
+def test_checkpoint_is_saved_if_the_command_exits_before_the_runner_has_read_their_common_signal(line, tmp_path):
+    script = """trap 'printf new > "$LEASE_RECORD"; exit 0' TERM; sleep 600 & echo $$; wait"""
+    runner = start(line, tmp_path, "--record", "--ttl", "10m", "--grace", "100ms", script=script)
+    command = int(runner.stdout.readline())
+    (guardian,) = processes.children_of(runner.pid)
+    runner.send_signal(signal.SIGSTOP)
+    for process in (runner.pid, guardian, command):
+        os.kill(process, signal.SIGTERM)
+    assert "waiting for sleep" in runner.stderr.readline()
+    runner.send_signal(signal.SIGCONT)
+    assert runner.wait(30) == 0
+    assert record_of(line, tmp_path.name) == "new"
+
+
+def test_nothing_is_awaited_after_ctrl_c(line, tmp_path):
+    # The background processes of a script ignore Ctrl-C.
+    script = """trap 'printf new > "$LEASE_RECORD"; exit 0' INT; sleep 600 & echo started; wait"""
+    words = ["setsid", "--ctty", "env", "--default-signal", line.binary, "run", tmp_path.name, "--record", "--ttl", "10m"]
+    keyboard, terminal = os.openpty()
+    with open(keyboard, "wb", buffering=0) as keys, open(terminal, "rb") as source:
+        runner = processes.start([*words, "--", "bash", "-c", script], env=line.environment, stdin=source, stdout=subprocess.PIPE)
+        assert runner.stdout.readline() == b"started\n"
+        keys.write(b"\x03")
+        assert runner.wait(30) == 0
+    assert record_of(line, tmp_path.name) == "new"
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_work_in_the_session_of_su_is_awaited_but_no_daemon(line, tmp_path):
+    script = f"cd {tmp_path}; setsid sleep 600 & seq 3 > >({WAIT}; cat > file)"
+    words = [
+        line.binary,
+        "run",
+        tmp_path.name,
+        "--once-for",
+        "a",
+        "--grace",
+        "100ms",
+        "--",
+        "su",
+        "-s",
+        "/bin/bash",
+        "-c",
+        script,
+    ]
+    runner = processes.start(words, env=line.environment, stderr=subprocess.PIPE, text=True)
+    assert "waiting for" in runner.stderr.readline()
+    (tmp_path / "finish").touch()
+    assert runner.wait(30) == 0
+    assert (tmp_path / "file").read_text() == "1\n2\n3\n"
+
+
 def test_job_fails_if_max_hold_ends_the_wait(line, tmp_path):
     runner = start(line, tmp_path, *JOB, "--max-hold", "2s", script=LEAVES_SLEEP)
     assert runner.wait(30) == 124
@@ -201,7 +253,7 @@ def test_cleaner_spares_the_record_file(line, tmp_path, flags):
     runner.wait(30)
 
 
-@pytest.mark.parametrize("program", ["sudo", "su", "doas", "pkexec"])
+@pytest.mark.parametrize("program", ["sudo", "su", "runuser", "doas", "pkexec"])
 def test_only_root_runs_a_command_that_changes_the_user(line, tmp_path, program):
     stand_in = tmp_path / program
     stand_in.symlink_to(shutil.which("true"))

@@ -79,6 +79,9 @@ package struct GuardianState: Sendable {
     private var isFinal = false
     /// Whether a signal has asked the command to end.
     private var isInterrupted = false
+    /// Whether the guardian itself was asked to end while the command ran. A supervisor signals all processes at once, so
+    /// the command may exit because of that signal before the runner has reported it.
+    package private(set) var expectsInterruption = false
     private var phase = Phase.running
     private var hasReportedSurvivors = false
     private let grace: Nanoseconds
@@ -163,8 +166,13 @@ package struct GuardianState: Sendable {
     /// without waiting for the grace period.
     package mutating func commandInterrupted(now: MonotonicTime) {
         isInterrupted = true
-        cutWaitShort(by: .signal)
+        if expectsInterruption { awaited = nil } else { cutWaitShort(by: .signal) }
         if cause == .finished { stopRemainingProcesses(at: now) }
+    }
+
+    /// Records that a signal has asked the guardian itself to end. That alone ends nothing.
+    package mutating func guardianSignalled() {
+        if cause == nil { expectsInterruption = true }
     }
 
     private mutating func cutWaitShort(by cutoff: Cutoff) {

@@ -20,13 +20,18 @@ final class RestorePhaseTests: XCTestCase {
 
     func testNodesAndClientsFollowARestoredCluster() throws {
         try skipUnlessOptimized()
-        var plan = Plan(seed: 1)
-        (plan.declared, plan.restores) = (DeclaredPlan(list: [0, 1, 2], nodes: 3), true)
-        (plan.clients, plan.faultDuration, plan.process.heartbeat) = (1, 3_000, 200)
-        let report = Run(plan).run()
-        XCTAssertEqual(report.violations, [])
-        XCTAssertEqual(report.livenessFailures, [])
-        XCTAssertEqual(report.statistics.evaluations[Property.Part.progressAfterRestore.rawValue], 1)
-        assertContains(report.coverage.markNames, "client.clusterChanged")
+        var marks: [String] = []
+        // In some runs, every client restarts before it meets the restored cluster.
+        for seed in UInt64(1)...6 {
+            var plan = Plan(seed: seed)
+            (plan.declared, plan.restores) = (DeclaredPlan(list: [0, 1, 2], nodes: 3), true)
+            (plan.clients, plan.faultDuration, plan.process.heartbeat) = (1, 3_000, 200)
+            let report = Run(plan).run()
+            XCTAssertEqual(report.violations, [])
+            XCTAssertEqual(report.livenessFailures, [])
+            XCTAssertEqual(report.statistics.evaluations[Property.Part.progressAfterRestore.rawValue], 1)
+            marks += report.coverage.markNames
+        }
+        assertContains(marks, "client.clusterChanged")
     }
 }

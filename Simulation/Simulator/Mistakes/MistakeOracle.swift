@@ -138,8 +138,11 @@ struct MistakeOracle {
     mutating func recordDamage(of node: SimulatedNode, _ world: World) {
         guard let own = node.facts else { return }
         damaged.append(own.directory)
+        // A learner notices the damage too, but only a majority of the voters can stop the node.
+        let voters = own.membership.voters.compactMap { own.membership.member($0)?.incarnation }
         let judges = world.nodesWithData.filter { other, facts in
             facts.cluster == own.cluster && facts.hasLeader && !damaged.contains(facts.directory) && node.lists(other)
+                && voters.contains(facts.directory)
         }
         let majority = own.voterCount / 2 + 1
         watch(

@@ -155,13 +155,7 @@ struct Guardian: ~Copyable {
         if !command.exists { isGroupEmpty = true }
         let hasHiddenMember = !isGroupEmpty && !table.entries.contains { $0.group == command.id }
         if !table.isComplete || hasHiddenMember { return true }
-        return work(in: table).contains { $0.id != signalProbeID }
-    }
-
-    /// The processes that are part of the command's work. `su` and `sudo` start theirs in a new session.
-    private borrowing func work(in table: ProcessTable) -> [ProcessTable.Entry] {
-        table.descendantsInSession(
-            of: CurrentProcess.id, includingLeaderless: UserSwitch.program(of: plan.command) != nil)
+        return table.descendantsInSession(of: CurrentProcess.id).contains { $0.id != signalProbeID }
     }
 
     /// Without a subreaper, the processes that outlast the command do not become children of this process.
@@ -196,7 +190,7 @@ struct Guardian: ~Copyable {
     }
 
     private borrowing func nameAwaitedProcesses() {
-        let names = describe(work(in: .ownTree()))
+        let names = describe(ProcessTable.ownTree().descendantsInSession(of: CurrentProcess.id))
         let list = names.isEmpty ? "the processes" : printable(names.joined(separator: ", "))
         Runner.warn(
             "waiting for \(list), which the command of \(lease) has left running; if such a process is not part of the "

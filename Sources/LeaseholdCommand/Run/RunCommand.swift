@@ -42,8 +42,8 @@ extension Subcommand {
             If the command exits with 0 before any stop, leasehold run waits for the processes that are still in the
             command's session, and names them after the grace period. With --once-per, it waits for one PERIOD at most.
             If the wait is cut short, the run fails and saves no record. Daemons have left the session: they get the
-            grace period to finish, and are then stopped, with a warning. So are all remaining processes after a failure,
-            and with --partitions. The lease is released after all processes have ended.
+            grace period to finish, and are then stopped, with a warning. After a failure, and with --partitions, the
+            same applies to all remaining processes. The lease is released after all processes have ended.
 
             If renewals fail, they are retried. If no retry has succeeded when only the grace period of the lease is
             left, the command and all processes that it has started get TERM. They get KILL a twentieth of the TTL (at
@@ -95,7 +95,7 @@ extension Subcommand {
 
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
             that runs as another user, or that a service started for the command. So write sudo leasehold run, and never
-            use sudo in the command. Unless it runs as root, leasehold run refuses sudo, su, doas and pkexec as the
+            use sudo in the command. Unless it runs as root, leasehold run refuses sudo, su and their like as the
             command, with exit 78. The fencing token protects against such processes: the resource must refuse a token
             lower than the highest it has seen. Where /proc hides processes, leasehold run exits with 78 before it
             acquires anything. On macOS, it supervises only the command's process group, so a process that leaves the

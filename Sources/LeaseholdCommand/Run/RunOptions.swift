@@ -82,13 +82,16 @@ struct RunOptions {
     /// Throws if the command starts its work as another user, whose processes only root can kill.
     private static func checkChangeOfUser(_ arguments: Arguments) throws(CommandError) {
         guard !CurrentProcess.isRoot, !arguments.has("allow-hidden") else { return }
-        guard let program = UserSwitch.program(of: arguments.commandLine) else { return }
-        let run = "leasehold run \(printable(arguments.positionals.joined(separator: " "))) -- COMMAND"
-        let rightOrder = program == "su" ? "su -c '\(run)'" : "\(program) \(run)"
+        let fileName = arguments.commandLine.first?.split(separator: UInt8(ascii: "/")).last ?? []
+        let program = String(decoding: fileName, as: UTF8.self)
+        guard ["sudo", "su", "runuser", "doas", "pkexec"].contains(program) else { return }
+        let run = "leasehold run \(printable(arguments.positionals.joined(separator: " "))) FLAGS -- COMMAND"
+        let rightOrder = program == "su" ? "su USER -c '\(run)'" : "\(program) OPTIONS \(run)"
         throw CommandError(
             .processesHidden,
             "the command was not started, because \(program) runs it as another user, so leasehold run could not end it "
-                + "when the lease is lost. Put \(program) first: \(rightOrder). To accept the risk, add --allow-hidden")
+                + "when the lease is lost. Put \(program) first: \(rightOrder). It may not pass on the LEASEHOLD_ "
+                + "variables. To accept the risk, add --allow-hidden")
     }
 
     /// Returns whether all descendants can be found and killed. Throws if a setting of the system prevents that, unless

@@ -26,6 +26,12 @@ package struct ProcessTable: Hashable, Sendable {
             _ = try? File("/proc/\(id)/comm", .read).read(at: 0, count: 16, appendingTo: &line)
             return line.isEmpty ? nil : String(decoding: line.dropLast(), as: UTF8.self)
         }
+
+        /// Whether the process runs as another user than this one, which must be root. For other users, the kernel's
+        /// answer cannot be trusted: it names root as the owner of a process that protects its memory, like ssh-agent.
+        fileprivate var belongsToOtherUser: Bool {
+            CurrentProcess.isRoot && (try? FileSystem.isOwn("/proc/\(id)")) == false
+        }
     }
 
     /// The processes, in arbitrary order.
@@ -91,13 +97,14 @@ package struct ProcessTable: Hashable, Sendable {
     ///
     /// Zombies are left out, because a daemon may never reap its child. But the zombies among the root's own children
     /// count until it has reaped them: such a child may have started another process while the table was being read.
-    /// - Parameter includingLeaderless: Whether to add those in other sessions whose leader has exited. Most daemons
-    ///   lead their own session.
-    package func descendantsInSession(of root: Int32, includingLeaderless: Bool = false) -> [Entry] {
+    ///
+    /// `su`, `runuser` and `sudo` start their command in a new session. So the processes of another user count too once
+    /// the leader of their session has exited. Most daemons lead their own session.
+    package func descendantsInSession(of root: Int32) -> [Entry] {
         let session = entries.first { $0.id == root }?.session
         let processes = descendants(of: root).filter { !$0.isZombie || $0.parent == root }
         let ids = Set(processes.map(\.id))
-        return processes.filter { $0.session == session || (includingLeaderless && !ids.contains($0.session)) }
+        return processes.filter { $0.session == session || (!ids.contains($0.session) && $0.belongsToOtherUser) }
     }
 
     /// Returns the groups whose leader is among the processes, and the given group. No other processes are in them.

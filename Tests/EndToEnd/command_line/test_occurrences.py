@@ -18,7 +18,10 @@ def cluster(module_stage):
 
 
 def fire(line, job, flags, when, zone="UTC"):
-    """Starts a job at a local time. Returns its occurrence, or None if it was skipped."""
+    """Starts a job at a local time. Returns its occurrence, or None if it was skipped.
+
+    The time must be in the past: libfaketime also shifts the timers of the monotonic clock, which would become negative.
+    """
     instant = datetime.datetime.fromisoformat(when).replace(tzinfo=zoneinfo.ZoneInfo(zone)).astimezone(datetime.UTC)
     clock = with_faketime("TZ=UTC", f"FAKETIME=@{instant:%F %T}", "DONT_FAKE_MONOTONIC=1")
     command = [*clock, line.binary, "run", job, *flags, "--", "printenv", "LEASE_OCCURRENCE"]
@@ -30,9 +33,9 @@ def fire(line, job, flags, when, zone="UTC"):
 @pytest.mark.parametrize(
     ("period", "at", "zone", "firings"),
     [
-        ("month", "1 00:00", "Europe/London", {"2027-03-01 00:00:01": "2027-03", "2027-04-01 00:00:01": "2027-04"}),
-        ("week", "Mon 00:30", "Pacific/Kiritimati", {"2027-01-04 00:30:01": "2027-W01", "2027-01-11 00:30:01": "2027-W02"}),
-        ("day", "19:00", "America/New_York", {"2027-03-13 19:00:01": "2027-03-13", "2027-03-14 19:00:01": "2027-03-14"}),
+        ("month", "1 00:00", "Europe/London", {"2021-03-01 00:00:01": "2021-03", "2021-04-01 00:00:01": "2021-04"}),
+        ("week", "Mon 00:30", "Pacific/Kiritimati", {"2021-01-04 00:30:01": "2021-W01", "2021-01-11 00:30:01": "2021-W02"}),
+        ("day", "19:00", "America/New_York", {"2021-03-13 19:00:01": "2021-03-13", "2021-03-14 19:00:01": "2021-03-14"}),
     ],
     ids=["month", "week", "day"],
 )
@@ -42,8 +45,8 @@ def test_each_firing_has_its_own_occurrence_in_the_zone(line, period, at, zone, 
 
 
 def test_early_scheduler_is_tolerated_without_a_firing_time(line):
-    runs = [fire(line, "early", ["--once-per", "1h"], when) for when in ("2027-02-02 09:00:01", "2027-02-02 09:59:10")]
-    assert runs == ["2027-02-02T09:00Z", "2027-02-02T10:00Z"]
+    runs = [fire(line, "early", ["--once-per", "1h"], when) for when in ("2021-02-02 09:00:01", "2021-02-02 09:59:10")]
+    assert runs == ["2021-02-02T09:00Z", "2021-02-02T10:00Z"]
 
 
 def test_forgetting_a_job_makes_it_safe_to_add_its_firing_time(line):
@@ -51,8 +54,8 @@ def test_forgetting_a_job_makes_it_safe_to_add_its_firing_time(line):
     zone = "America/New_York"
     flags = ["--once-per", "day", "--at", "19:00", "--zone", zone]
     for job in ("upgrade/kept", "upgrade/forgotten"):
-        assert fire(line, job, ["--once-for", "2027-02-02"], "2027-02-01 19:00:01", zone)
+        assert fire(line, job, ["--once-for", "2021-02-02"], "2021-02-01 19:00:01", zone)
     line.value(None, "job", "forget", "upgrade/forgotten")
-    assert fire(line, "upgrade/kept", flags, "2027-02-02 19:00:01", zone) is None, "the step is not needed"
-    runs = [fire(line, "upgrade/forgotten", flags, f"2027-02-{day} 19:00:01", zone) for day in ("02", "02", "03")]
-    assert runs == ["2027-02-02", None, "2027-02-03"]
+    assert fire(line, "upgrade/kept", flags, "2021-02-02 19:00:01", zone) is None, "the step is not needed"
+    runs = [fire(line, "upgrade/forgotten", flags, f"2021-02-{day} 19:00:01", zone) for day in ("02", "02", "03")]
+    assert runs == ["2021-02-02", None, "2021-02-03"]

@@ -119,23 +119,9 @@ def test_nothing_is_awaited_after_ctrl_c(line, tmp_path):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 def test_work_in_the_session_of_su_is_awaited_but_no_daemon(line, tmp_path):
-    script = f"cd {tmp_path}; setsid sleep 600 & seq 3 > >({WAIT}; cat > file)"
-    words = [
-        line.binary,
-        "run",
-        tmp_path.name,
-        "--once-for",
-        "a",
-        "--grace",
-        "100ms",
-        "--",
-        "su",
-        "-s",
-        "/bin/bash",
-        "-c",
-        script,
-    ]
-    runner = processes.start(words, env=line.environment, stderr=subprocess.PIPE, text=True)
+    tmp_path.chmod(0o777)
+    script = f"su nobody -s /bin/bash -c 'setsid sleep 600 & seq 3 > >({WAIT}; cat > file)'; true"
+    runner = start(line, tmp_path, "--once-for", "a", "--grace", "100ms", script=script)
     assert "waiting for" in runner.stderr.readline()
     (tmp_path / "finish").touch()
     assert runner.wait(30) == 0

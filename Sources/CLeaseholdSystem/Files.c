@@ -114,7 +114,13 @@ int32_t leasehold_rename_without_replacing(const char *from, const char *to) {
     if (result != -EINVAL && result != -ENOSYS && result != -ENOTSUP) return result;
     // Without support in the file system, a hard link has the same effect: it never replaces an existing file.
     result = (int32_t)checked(link(from, to));
-    return result < 0 ? result : (int32_t)checked(unlink(from));
+    if (result == 0) return (int32_t)checked(unlink(from));
+    if (result != -EPERM && result != -ENOSYS && result != -ENOTSUP) return result;
+    // A mounted bucket has no hard links either. Only a file that appears between these two calls could be replaced.
+    struct stat status;
+    result = (int32_t)checked(lstat(to, &status));
+    if (result == 0) return -EEXIST;
+    return result == -ENOENT ? leasehold_rename(from, to) : result;
 }
 
 long leasehold_link_target(const char *path, char *buffer, size_t capacity) {

@@ -8,6 +8,9 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#ifdef __linux__
+#include <resolv.h>
+#endif
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -120,6 +123,18 @@ int32_t leasehold_resolve(
     }
     freeaddrinfo(found);
     return count;
+}
+
+int32_t leasehold_name_is_missing(const char *host) {
+#ifdef __linux__
+    unsigned char answer[NS_PACKETSZ];
+    if (res_search(host, ns_c_in, ns_t_a, answer, sizeof answer) >= 0) return 0;
+    return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA;
+#else
+    // Production needs Linux. Elsewhere, res_search would need another library, so the first answer counts.
+    (void)host;
+    return 1;
+#endif
 }
 
 #ifdef LEASEHOLD_PORTABLE

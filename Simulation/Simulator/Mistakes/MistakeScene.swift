@@ -185,8 +185,8 @@ final class MistakeScene {
                 backup, as: node.listing.listed(as: NodeID(1)), at: node.reading(at: world.now).wall,
                 quarantine: MachineClient.ttl, seed: random.next())
             try DirectoryReplacement.complete(on: &node.disk)
-            let hasData = JournalDirectory.mayHaveData(on: &node.disk)
-            try DirectoryReplacement.stage(on: &node.disk, keepsCurrent: hasData) { (staged) throws(JournalError) in
+            let keeps = RestoreTarget(seed: 1, knownLevel: world.knownLevel) { node.disk }.keepsCurrent
+            try DirectoryReplacement.stage(on: &node.disk, keepsCurrent: keeps) { (staged) throws(JournalError) in
                 try restoration.make(on: &staged, configuration: journal)
             }
             oracle.recordRestore(restoration.header.cluster)

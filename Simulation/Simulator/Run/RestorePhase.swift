@@ -99,8 +99,8 @@ struct RestorePhase {
         var restoration = try Restoration(backup, as: listing, at: clock, quarantine: quarantine, seed: random.next())
         var journal = JournalConfiguration(budgetBytes: world.plan.disk.journalBytes)
         journal.segmentBytes = world.plan.disk.segmentBytes
-        let hasData = JournalDirectory.mayHaveData(on: &node.disk)
-        try DirectoryReplacement.stage(on: &node.disk, keepsCurrent: hasData) { (staged) throws(JournalError) in
+        let keeps = RestoreTarget(seed: 1, knownLevel: world.knownLevel) { node.disk }.keepsCurrent
+        try DirectoryReplacement.stage(on: &node.disk, keepsCurrent: keeps) { (staged) throws(JournalError) in
             try restoration.make(on: &staged, configuration: journal)
         }
         var machine = backup.machine

@@ -65,6 +65,8 @@ int32_t leasehold_address_unix(const char *path, leasehold_address *address);
 // reported to have no address, and -1 after any other failure. In both cases, it writes the reason.
 int32_t leasehold_resolve(
     const char *host, uint16_t port, leasehold_address *addresses, int32_t capacity, char *reason, size_t reason_size);
+// Whether a name server says that a name has no address, after leasehold_resolve has returned 0. Waits for the answer.
+int32_t leasehold_name_is_missing(const char *host);
 // [::] stands for all addresses of both families, and for 0.0.0.0 on a system without IPv6.
 int32_t leasehold_listen(const leasehold_address *address, int32_t backlog);
 // Changes the length of the queue of a listener. Connections that are already queued stay.

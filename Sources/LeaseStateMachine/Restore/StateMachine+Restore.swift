@@ -138,6 +138,9 @@ extension StateMachine {
     /// Whether this cluster was restored from a backup.
     package var isRestored: Bool { restoredThrough.rawValue > 0 }
 
+    /// Whether this cluster was restored from a backup, and has applied no entry since.
+    package var isUnchangedSinceRestore: Bool { isRestored && appliedIndex.rawValue == restoredThrough.rawValue }
+
     /// Whether another cluster was seen in the last seconds, so that the quarantine cannot end.
     package var isQuarantineHeld: Bool { logTime < quarantineHeldUntil }
 

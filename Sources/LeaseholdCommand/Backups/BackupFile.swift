@@ -38,7 +38,7 @@ package enum BackupFile {
     ) throws(CommandError) -> (backup: Backup, id: SnapshotID) {
         var reader = BackupReader(
             name: path, hashSeed: try CommandError.randomBits(), knownLevel: Dispatcher.knownLevel)
-        var progress = ProgressLine("reading \(path)", total: size)
+        let progress = ProgressLine("reading \(path)", total: size)
         defer { progress.end() }
         var offset = 0
         func nextChunk() throws(CommandError) -> [UInt8] {
@@ -93,7 +93,7 @@ package enum BackupFile {
     ) throws(CommandError) -> SnapshotID {
         try requireAbsent(path)
         var file = try AtomicFile(for: path)
-        var progress = ProgressLine("writing \(path)")
+        let progress = ProgressLine("writing \(path)")
         defer { progress.end() }
         let id = try encode(backup) { (bytes, offset) throws(CommandError) in
             try check()

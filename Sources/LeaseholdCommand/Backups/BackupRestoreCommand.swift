@@ -1,13 +1,9 @@
-package import CommandLineToolkit
+internal import CommandLineToolkit
 internal import LeaseModel
-internal import LeaseStateMachine
-package import LeaseholdBase
-internal import LeaseholdClientCore
-package import LeaseholdJournal
-package import LeaseholdReplica
-internal import LeaseholdServer
+internal import LeaseholdBase
+internal import LeaseholdJournal
+internal import LeaseholdReplica
 internal import LeaseholdSystem
-internal import LeaseholdWire
 
 extension Subcommand {
     static let backupRestore = Subcommand(
@@ -16,7 +12,7 @@ extension Subcommand {
         flags: [
             .value("config", "FILE", "the configuration file of the node (default LEASEHOLD_SERVE_CONFIG)"), .nodes,
             .nodeName,
-            .boolean("force", "restore although the old cluster may still be working"),
+            .boolean("force", "restore in spite of all reasons that the command has listed"),
             .value("data", "DIR", "the node's data directory (default /var/lib/leasehold)"),
             .value(
                 "quarantine", "TIME",
@@ -35,20 +31,22 @@ extension Subcommand {
             nodes away.
 
             Give the same settings as to leasehold serve, and run the command as the node's user.
-            The command replaces the data directory atomically, and keeps the old data in a subfolder named previous. A
-            running node restarts by itself. The other nodes join the new cluster. Nodes that still have old data join
-            once they have had no leader for 30s.
+            The command replaces the data directory atomically, and keeps the old data in a subdirectory named previous.
+            Surviving nodes can keep running: this node restarts automatically, and the others join the new cluster once
+            they have had no leader for 30s. But make sure that the nodes that you cannot reach stay down.
+
+            The command refuses if the old cluster may still be working, if it would replace newer data of the same
+            cluster, or if --quarantine is shorter than a known TTL. It lists all reasons that apply.
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
-            Stop all nodes of the old cluster first. Its clients learn that their leases have ended (restored). The
-            clock of this machine must be right. If the date in the backup is in the future, a later restore may grant
-            lower tokens than this restore.
+            Clients of the old cluster learn that their leases have ended (restored). The clock of this machine must be
+            right. If the date in the backup is in the future, a later restore may grant lower tokens than this restore.
 
             A backup does not contain the leases that were granted after it was saved. So the new cluster grants no
             leases until all of those must have expired: after 24h, the longest possible TTL, unless you give
             --quarantine. The command shows the longest TTL that clients had requested before the backup. A quarantine
             of that length is enough if no client has requested a longer TTL since. leasehold backup end-quarantine ends
-            the quarantine early. With --quarantine 0s, only fencing tokens protect against old clients.
+            the quarantine early.
 
             The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
             lost: use --block for identities that were blocked since, and revoke credentials again. Without TLS, a
@@ -69,263 +67,25 @@ extension Subcommand {
         var arguments = arguments
         let declaration = try arguments.takeDeclaration()
         let node = declaration.own.listed(as: NodeID(1))
-        if !arguments.has("force") { try requireNoLeader(among: declaration) }
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
         var rights = RestoredRights(
             usesTLS: DialCertificates.folder != nil, dropsRules: dropped.contains("rules"),
             dropsCredentials: dropped.contains("credentials"))
         for identity in arguments.texts("block") { rights.blocked.append(try parseIdentity(identity)) }
+        let quarantine = try quarantine(arguments)
+        var guards = RestoreGuards(isForced: arguments.has("force"))
+        try guards.lookForLeader(among: declaration)
         let restored = try RestoredNode(
-            arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
-            quarantine: try quarantine(arguments), rights: rights)
+            arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall, quarantine: quarantine,
+            rights: rights, guards: guards)
         let done = "\(directory) was created for node \(node.id) of the new cluster"
         try arguments.output.write(.object(restored.jsonFields), done: done) { restored.table }
         return 0
-    }
-
-    /// A restore would take a voter from a working cluster, and start a second one beside it.
-    ///
-    /// After a disaster, nodes are silent, or their names are gone. But a name server that does not answer may hide a
-    /// working cluster, and so may a node that refuses this command's TLS settings.
-    private static func requireNoLeader(among declaration: Declaration) throws(CommandError) {
-        let lookupTime = Nanoseconds.seconds(30)
-        let answerTime = Nanoseconds.seconds(2)
-        let addresses = (declaration.list.nodes + [declaration.own]).compactMap { Endpoint($0.clientAddress) }
-        let probe = try ClusterProbe.askOrFail(
-            .statusOfMembers, at: addresses, within: lookupTime + answerTime, answerTime: answerTime)
-        if let status = probe.nodes.map(\.status).first(where: \.isUpToDate) {
-            throw CommandError(
-                .usage,
-                "nothing was restored: the node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a "
-                    + "leader. With --force this node starts a second cluster, which the other nodes do not join")
-        }
-        for failure in probe.failures where failure.address != declaration.own.clientAddress {
-            guard failure.cause.isAboutSettings, failure.cause != .wrongPort else { continue }
-            throw CommandError(
-                .usage,
-                "nothing was restored: the node at \(failure.address) is running, but does not say whether it has a leader "
-                    + "(\(failure.detail)). Give the same settings as to leasehold serve, or stop all old nodes, or use --force"
-            )
-        }
-        guard let unresolved = addresses.first(where: { probe.isUnresolved($0) }) else { return }
-        throw CommandError(
-            .unreachable,
-            "nothing was restored: no name server has answered for \(unresolved), so the old cluster may "
-                + "still be working. Repair the lookup of that name, or stop all old nodes and use --force")
     }
 
     private static func quarantine(_ arguments: Arguments) throws(CommandError) -> Nanoseconds {
         let time = try arguments.duration("quarantine") ?? Limits.ttl.upperBound
         guard time <= Limits.ttl.upperBound else { throw CommandError(.usage, "--quarantine takes 0s to 24h") }
         return time
-    }
-}
-
-/// What a restore does with the rights in a backup.
-package struct RestoredRights: Hashable, Sendable {
-    /// Whether the new cluster uses TLS, and so has administrators.
-    package let usesTLS: Bool
-    /// Whether to leave out the rules.
-    package let dropsRules: Bool
-    /// Whether to leave out the credentials.
-    package let dropsCredentials: Bool
-    /// Identities to block, in addition to those of the backup.
-    package var blocked: [String]
-
-    package init(
-        usesTLS: Bool = false, dropsRules: Bool = false, dropsCredentials: Bool = false,
-        blocked: [String] = []
-    ) {
-        self.usesTLS = usesTLS
-        self.dropsRules = dropsRules
-        self.dropsCredentials = dropsCredentials
-        self.blocked = blocked
-    }
-}
-
-/// A data directory that was created from a backup.
-package struct RestoredNode {
-    private let path: String
-    private let directory: String
-    private let plan: Restoration
-    private let backup: Backup
-    private let rights: RestoredRights
-
-    /// How long a running node may take to notice a restore and to restart.
-    private static var adoptionTimeout: Nanoseconds { .seconds(30) }
-
-    /// Creates the directory, or replaces it.
-    package init(
-        _ path: String, as node: ListedNode, in directory: String, at clock: WallTime, quarantine: Nanoseconds,
-        rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration()
-    ) throws(CommandError) {
-        // Without a lock: the directory may be read-only, or its node may wait for a majority.
-        let isDirectory = path != BackupFile.standardStream && (try? FileSystem.kind(of: path)) == .directory
-        backup =
-            isDirectory
-            ? try StoppedNodeBackup.recover(path, true, isRunning: true).backup : try BackupFile.read(path).backup
-        self.rights = rights
-        guard backup.machine.rights.areOpenWithoutTLS || rights.usesTLS || rights.dropsRules else {
-            throw CommandError(
-                .tlsRequired,
-                "\(path) was not restored: its clients need rules, and without TLS nobody is an administrator who "
-                    + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
-                    + "with --drop rules")
-        }
-        let itself = ExpectedNode(peerAddress: node.peerAddress)
-        let blocked = (rights.blocked + backup.machine.rights.blocked).compactMap { Identity($0) }
-        if let identity = blocked.first(where: itself.isIdentified) {
-            let advice =
-                identity.kind == .anyNode
-                ? "replace the CA instead" : "give it another name"
-            throw CommandError(.usage, "\(identity) is the new node itself, and is blocked; \(advice)")
-        }
-        let plan: Restoration
-        let seed = try CommandError.randomBits()
-        do throws(RestoreError) {
-            plan = try Restoration(
-                backup, as: node, at: clock, quarantine: quarantine, seed: seed, droppingRules: rights.dropsRules,
-                usesTLS: rights.usesTLS, droppingCredentials: rights.dropsCredentials, blocking: rights.blocked)
-        } catch { throw CommandError(error, restoring: path) }
-        try Self.replace(directory, with: plan, journal)
-        (self.path, self.directory, self.plan) = (path, directory, plan)
-    }
-
-    /// Stages the restored directory, and waits until it is in place.
-    private static func replace(
-        _ directory: String, with plan: Restoration, _ journal: JournalConfiguration
-    ) throws(CommandError) {
-        let lock: File
-        let isOwn: Bool
-        do throws(SystemError) {
-            // After a crash, a half-restored directory must not be missing.
-            try FileSystem.makeDirectoryDurably(directory)
-            isOwn = try FileSystem.isOwn(directory)
-        } catch { throw CommandError(.ioError, "\(directory): \(error)") }
-        guard isOwn else {
-            throw CommandError(
-                .usage, "\(directory) belongs to another user, who could not read the new files; run this as that user")
-        }
-        do throws(SystemError) { lock = try DataDirectory.lockReplacement(in: directory) } catch {
-            throw CommandError(.inUse, "\(directory) is being replaced by another process: \(error)")
-        }
-        // An earlier replacement may have been interrupted.
-        try completeReplacement(in: directory)
-        var (made, disk) = (plan, ProgressReportingDisk(DataDirectory(directory), ProgressLine("writing \(directory)")))
-        do throws(JournalError) {
-            defer { disk.progress.end() }
-            let hasData = JournalDirectory.mayHaveData(on: &disk)
-            try DirectoryReplacement.stage(on: &disk, keepsCurrent: hasData) { (staged) throws(JournalError) in
-                try made.make(on: &staged, configuration: journal)
-            }
-        } catch { throw CommandError(error, making: directory) }
-        try completeReplacement(in: directory)
-        withExtendedLifetime(lock) {}
-    }
-
-    /// Waits until a running node has completed a pending replacement, or completes it for a stopped one.
-    private static func completeReplacement(in directory: String) throws(CommandError) {
-        var disk = DataDirectory(directory)
-        let start = SystemClocks.monotonic
-        // A node that restarts releases its lock for a moment, and must not find it taken.
-        var wasLocked = false
-        do throws(JournalError) {
-            while try DirectoryReplacement.isPending(on: &disk) {
-                let isLate = SystemClocks.monotonic - start >= adoptionTimeout
-                if !wasLocked || isLate, let lock = try? DirectoryLock(directory) {
-                    try DirectoryReplacement.complete(on: &disk)
-                    withExtendedLifetime(lock) {}
-                } else if isLate {
-                    break
-                } else {
-                    wasLocked = true
-                    SystemClocks.sleep(.milliseconds(100))
-                }
-            }
-            guard try DirectoryReplacement.isPending(on: &disk) else { return }
-        } catch { throw CommandError(error, making: directory) }
-        throw CommandError(
-            .inUse,
-            "a restored directory is ready in \(directory), but the running node has not taken it; restart that node")
-    }
-
-    package var jsonFields: [JSON.Member] {
-        let old = backup.header
-        return [
-            ("data", .string(directory)), ("node", .number(plan.identity.node.rawValue)),
-            ("incarnation", .string(hexadecimal(plan.identity.incarnation.rawValue))),
-            ("cluster", .string(plan.header.cluster.description)),
-            ("first_index", .number(plan.firstIndex.rawValue)),
-            ("quarantine_ms", .number(plan.quarantine.milliseconds)),
-            ("leases", .number(backup.machine.leaseCount)), ("claims", .number(backup.machine.claimCount)),
-            ("file", .string(path)), ("old_cluster", .string(old.cluster.description)),
-            ("old_last", .number(old.lastIndex.rawValue)),
-            ("old_wall_time_ms", .number(old.wallTime.rawValue / 1_000_000)),
-            ("proposed_quarantine_ms", .number(QuarantineProposal(backup).duration.milliseconds)),
-            ("rules", .array(plan.rights.jsonRules)), ("blocked", .array(plan.rights.blocked.map { .string($0) })),
-            ("credentials", .array(credentials.map { .decimalString($0.id.rawValue) })),
-        ]
-    }
-
-    private var credentials: [Credential] {
-        plan.credentials.page(after: CredentialID(0), maxBytes: .max).credentials.filter {
-            $0.expiresAt > plan.header.wallTime
-        }
-    }
-
-    /// What the new cluster allows, and what is lost. Empty if the old one has never used rights.
-    private var rightsText: String {
-        guard rights.usesTLS || plan.rights.areRestricted || !credentials.isEmpty else { return "" }
-        let list =
-            plan.rights.areRestricted
-            ? "These rules and blocks apply in the new cluster:\n\(plan.rights.list)"
-            : "There are no rules and no blocks in the new cluster. With TLS, clients have no rights.\n"
-        let lines = credentials.map { "\($0.id) \($0.identity) \"\(printable($0.note))\"\n" }
-        let secrets = lines.isEmpty ? "" : "These credentials are valid in the new cluster:\n\(lines.joined())"
-        return "\n\(list)\(secrets)Changes, blocks and revocations after the backup are lost: repeat them with "
-            + "leasehold rule and leasehold credential.\n"
-    }
-
-    /// The text form, with the next steps.
-    package var table: String {
-        let quarantine =
-            plan.quarantine > .zero
-            ? "no leases for the first \(formatRemaining(plan.quarantine))" : "none: only fencing tokens protect"
-        let rows = [
-            ("data", directory), ("node", "\(plan.identity.node)"),
-            ("incarnation", hexadecimal(plan.identity.incarnation.rawValue)),
-            ("cluster", plan.header.cluster.description), ("first index", "\(plan.firstIndex)"),
-            ("quarantine", quarantine), ("leases", "\(backup.machine.leaseCount)"),
-            ("claims", "\(backup.machine.claimCount)"),
-            ("old cluster", backup.header.cluster.description),
-            ("from", "entry \(backup.header.lastIndex) of \(calendarTime(backup.header.wallTime)) UTC"),
-        ]
-        let proposal = QuarantineProposal(backup)
-        let advice =
-            proposal.duration < plan.quarantine
-            ? "\n\(proposal.advice)\n" : proposal.duration > plan.quarantine ? "\n\(proposal.warning)\n" : ""
-        return fieldTable(rows.map { (key: $0.0, value: $0.1) }) + advice + dateWarning + rightsText + nextSteps
-    }
-
-    private var dateWarning: String {
-        guard backup.header.wallTime > plan.header.wallTime else { return "" }
-        return "\nThe backup is from the future: this machine's clock says \(calendarTime(plan.header.wallTime)) UTC. "
-            + "The new tokens are above both dates.\nFrom now on, restore only backups of the new cluster: older ones may give lower tokens.\n"
-    }
-
-    private var nextSteps: String {
-        let others =
-            backup.machine.settings.automation == 0
-            ? "The backup has the automation paused. The others join after: leasehold settings set automation on"
-            : "Empty declared nodes join by themselves, and those of the backup's cluster after 30s without a leader."
-        return "\nStart this node if it is stopped.\n\(others)\n"
-            + "Do not start a majority of the old data directories: they would continue the old cluster.\nleasehold status shows the progress.\n"
-    }
-}
-
-extension CommandError {
-    /// 64 random bits.
-    static func randomBits() throws(CommandError) -> UInt64 {
-        do throws(SystemError) { return try SystemRandom.next() } catch { throw CommandError(error) }
     }
 }

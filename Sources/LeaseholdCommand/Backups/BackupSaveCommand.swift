@@ -13,7 +13,6 @@ extension Subcommand {
             .value("node", "NODE", "the ID of the node to download from (default: a follower)"),
             .value("data", "DIR", "back up the data directory of a stopped node instead"),
             .boolean("force", "with --data: read the directory although its node runs, for lack of a majority"),
-            .boolean("uncommitted", "with --data: include log entries that may not be committed"),
         ],
         summary:
             "Save a backup of a cluster, or of a stopped node.",
@@ -29,10 +28,9 @@ extension Subcommand {
 
             With --data, the node must be stopped, unless you add --force. Its directory is not changed: keep it until a
             restore has worked, or for the return of the node. If several nodes are left, save a backup from each,
-            and restore the one whose last entry has the highest term and, within that term, the highest index. Entries
-            that the node did not know to be committed are counted and left out. The last acknowledged changes may be
-            among them, because a node learns of a commit slightly later. --uncommitted includes them, together with
-            entries that may never have been committed.
+            and restore the one whose last entry has the highest term and, within that term, the highest index. The backup
+            includes the log entries that the node did not know to be committed, because a node learns of a commit
+            slightly after a client does.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold backup save /tmp/leases.backup",
@@ -54,12 +52,11 @@ extension Subcommand {
                     .usage,
                     "--\(other) is for a running cluster and --data for a stopped node: give one of them")
             }
-            let saved = try StoppedNodeBackup(
-                data, to: path, takesUncommitted: arguments.has("uncommitted"), isRunning: arguments.has("force"))
+            let saved = try StoppedNodeBackup(data, to: path, isRunning: arguments.has("force"))
             try output.write(.object(saved.jsonFields), done: "\(path) is saved") { saved.table }
         } else {
-            for flag in ["uncommitted", "force"] where arguments.has(flag) {
-                throw CommandError(.usage, "--\(flag) needs --data DIR, the data directory of a stopped node")
+            guard !arguments.has("force") else {
+                throw CommandError(.usage, "--force needs --data DIR, the data directory of a stopped node")
             }
             if isStream {
                 try ClusterBackup.stream(arguments, reportingTo: output)
@@ -77,16 +74,13 @@ package struct StoppedNodeBackup {
     private let report: BackupReport
     private let node: NodeID
     private let uncommittedCount: Int
-    private let takesUncommitted: Bool
     private let warning: JournalError?
 
     /// Saves the backup.
-    package init(_ data: String, to path: String, takesUncommitted: Bool, isRunning: Bool = false) throws(CommandError)
-    {
+    package init(_ data: String, to path: String, isRunning: Bool = false) throws(CommandError) {
         let isStream = path == BackupFile.standardStream
         if !isStream { try BackupFile.requireAbsent(path) }
-        let found = try Self.recover(data, takesUncommitted, isRunning: isRunning)
-        self.takesUncommitted = takesUncommitted
+        let found = try Self.recover(data, isRunning: isRunning)
         let id: SnapshotID
         if isStream {
             id = try BackupFile.encode(found.backup) { (bytes, _) throws(CommandError) in
@@ -101,23 +95,18 @@ package struct StoppedNodeBackup {
     }
 
     /// Recovers the state from the directory, and locks the directory of a stopped node meanwhile.
-    ///
-    /// Batches are numbered and have checksums, so a read beside a running node that succeeds has seen a prefix of the
-    /// journal.
-    static func recover(_ data: String, _ takesUncommitted: Bool, isRunning: Bool) throws(CommandError)
-        -> StoppedNode
-    {
+    static func recover(_ data: String, isRunning: Bool) throws(CommandError) -> StoppedNode {
         let directory = try DevClusterLayout.directory(data)
         // Checked before the lock creates a file, in case this is not a node's directory.
         guard try BackupFile.kind(of: "\(directory)/identity") == .file else { throw .notDataDirectory(directory) }
         let seed = try CommandError.randomBits()
         func read() throws(CommandError) -> StoppedNode {
-            var disk = ProgressReportingDisk(DataDirectory(directory), ProgressLine("reading \(directory)"))
-            defer { disk.progress.end() }
+            let progress = ProgressLine("reading \(directory)")
+            defer { progress.end() }
             do throws(BackupError) {
-                return try StoppedNode(
-                    recoveredFrom: &disk, seed: seed, includesUncommitted: takesUncommitted,
-                    knownLevel: Dispatcher.knownLevel)
+                return try StoppedNode.newest(seed: seed, knownLevel: Dispatcher.knownLevel) {
+                    ProgressReportingDisk(DataDirectory(directory), progress)
+                }
             } catch { throw CommandError(error, inDirectory: directory) }
         }
         guard !isRunning else { return try read() }
@@ -129,7 +118,7 @@ package struct StoppedNodeBackup {
     package var jsonFields: [JSON.Member] {
         report.jsonFields + [
             ("node", .number(node.rawValue)), ("uncommitted", .number(uncommittedCount)),
-            ("uncommitted_included", .bool(takesUncommitted)),
+            ("uncommitted_included", .bool(true)),
         ]
     }
 
@@ -138,8 +127,7 @@ package struct StoppedNodeBackup {
         text += "\nSaved from node \(node)."
         if uncommittedCount > 0 {
             let entries = uncommittedCount == 1 ? "1 entry" : "\(uncommittedCount) entries"
-            text += " \(entries) at the end of its log may not be committed"
-            text += takesUncommitted ? "; included." : "; left out (see --uncommitted)."
+            text += " The backup includes \(entries) at the end of its log that may not be committed."
         }
         if let warning {
             text += " Its newest snapshot is damaged (\(warning)); an older one and the log were used instead."

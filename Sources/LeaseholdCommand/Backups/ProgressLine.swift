@@ -1,5 +1,5 @@
 /// The progress of a file operation, shown on the terminal if it takes more than a second.
-struct ProgressLine {
+final class ProgressLine {
     private let action: String
     /// The total number of bytes; nil if unknown.
     private let total: Int?
@@ -13,7 +13,7 @@ struct ProgressLine {
     }
 
     /// Adds processed bytes.
-    mutating func advance(_ bytes: Int) {
+    func advance(_ bytes: Int) {
         done += bytes
         let (action, done, total) = (action, done, total)
         line.update {

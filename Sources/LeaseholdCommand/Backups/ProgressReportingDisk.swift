@@ -4,7 +4,7 @@ internal import LeaseholdJournal
 /// A disk that shows a progress line for its reads and writes.
 struct ProgressReportingDisk<Base: Disk>: Disk {
     private var base: Base
-    private(set) var progress: ProgressLine
+    let progress: ProgressLine
 
     init(_ base: Base, _ progress: ProgressLine) {
         self.base = base

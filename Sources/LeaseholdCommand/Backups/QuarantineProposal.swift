@@ -7,15 +7,17 @@ package import LeaseholdReplica
 /// The proposed quarantine for a cluster that is restored from a backup.
 package struct QuarantineProposal {
     /// The longest time for which a lease was blocked without a renewal.
-    private let longest: Nanoseconds
+    let longestHold: Nanoseconds
 
     /// Reads the proposal from a backup.
-    package init(_ backup: borrowing Backup) { longest = backup.machine.suggestedQuarantine }
+    package init(_ backup: borrowing Backup) { self.init(longestHold: backup.machine.suggestedQuarantine) }
+
+    init(longestHold: Nanoseconds) { self.longestHold = longestHold }
 
     /// The proposed duration: whole minutes, at most 24 hours.
     package var duration: Nanoseconds {
         let minute = Nanoseconds.seconds(60)
-        let minutes = max(1, (longest.rawValue + minute.rawValue - 1) / minute.rawValue)
+        let minutes = max(1, (longestHold.rawValue + minute.rawValue - 1) / minute.rawValue)
         return min(minute * minutes, Limits.ttl.upperBound)
     }
 
@@ -35,9 +37,9 @@ package struct QuarantineProposal {
     package var advice: String {
         """
         A quarantine of \(formatDuration(duration)) may be enough. In the 30 days before the backup, the longest TTL that clients have
-        requested was \(formatDuration(longest)), including lock-delays. If a client has requested a longer one since, or
+        requested was \(formatDuration(longestHold)), including lock-delays. If a client has requested a longer one since, or
         an operator has used a longer revoke --grace, two clients may hold the same lease.
-        To use the proposal, restore with --quarantine \(formatDuration(duration)), or start the node, wait that long, and run:
+        To use the proposal, wait until that time has passed since the old cluster stopped, and run:
           leasehold backup end-quarantine --force
         """
     }

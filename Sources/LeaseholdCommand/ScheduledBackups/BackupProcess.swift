@@ -24,7 +24,6 @@ enum BackupProcess {
     private static var timeout: Nanoseconds { .seconds(3_600) }
     /// What the process needs beside the state: the program, and the recent part of the log.
     private static var otherBytes: Int { 96 << 20 }
-    private static var maxReads: Int { 5 }
     /// Small syncs with pauses leave the disk to the journal. The rate is that of a node's own snapshots.
     private static var bytesPerSync: Int { 1 << 20 }
     private static var pauseAfterSync: Nanoseconds { .milliseconds(60) }
@@ -101,36 +100,14 @@ enum BackupProcess {
     }
 
     /// Reads the directory while its node writes to it. Returns nil if the journal records no commit.
-    ///
-    /// Batches are numbered and have checksums, so a read that succeeds has seen a prefix of the journal. A read fails
-    /// if the node overtakes it or deletes a file, and is then repeated.
     private static func recover(_ data: String) throws(CommandError) -> Backup? {
         let seed = try CommandError.randomBits()
-        var readCount = 0
-        while true {
-            readCount += 1
-            var disk = DataDirectory(data)
-            do throws(BackupError) {
-                // The journal records a commit only with a later entry. In an idle cluster, the last acknowledged change
-                // would otherwise be in no backup.
-                return try StoppedNode(
-                    recoveredFrom: &disk, seed: seed, includesUncommitted: true, knownLevel: Dispatcher.knownLevel
-                ).backup
-            } catch {
-                if case .contradiction = error, recordsNoCommit(&disk, seed: seed) { return nil }
-                guard readCount == maxReads else { continue }
-                throw CommandError(.ioError, "\(maxReads) attempts to read \(data) have failed: \(error)")
-            }
-        }
-    }
-
-    private static func recordsNoCommit(_ disk: inout DataDirectory, seed: UInt64) -> Bool {
         do throws(BackupError) {
-            _ = try StoppedNode(recoveredFrom: &disk, seed: seed, knownLevel: Dispatcher.knownLevel)
+            return try StoppedNode.newest(seed: seed, knownLevel: Dispatcher.knownLevel) { DataDirectory(data) }.backup
         } catch {
-            return error == .nothingCommitted
+            if error == .nothingCommitted { return nil }
+            throw CommandError(.ioError, "\(StoppedNode.maxReads) attempts to read \(data) have failed: \(error)")
         }
-        return false
     }
 
     private static func write(_ backup: consuming Backup, to file: borrowing AtomicFile) throws(CommandError)

@@ -31,7 +31,7 @@ package enum DirectoryReplacement {
 
     /// Stages and commits new contents. The node may be running. Only one process may call this at a time.
     /// - Parameters:
-    ///   - keepsCurrent: False if the current files contain no data, and must not displace those in `previous`.
+    ///   - keepsCurrent: False if the current files are deleted, so that they do not displace those in `previous`.
     ///   - initialize: Initializes the staged directory with ``JournalDirectory``.
     /// - Throws: ``JournalError/alreadyInitialized`` if another replacement is pending.
     package static func stage<Base: Disk>(

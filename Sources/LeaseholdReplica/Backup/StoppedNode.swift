@@ -48,10 +48,34 @@ package struct StoppedNode: Sendable {
         } catch { throw visitor.failure ?? .journal(error) }
         visitor.finish(as: owner.node, includesUncommitted: includesUncommitted)
         if let failure = visitor.failure { throw failure }
-        guard visitor.position.index > .zero else { throw .nothingCommitted }
+        guard !visitor.membership.isEmpty else { throw .nothingCommitted }
         uncommittedCount = visitor.uncommittedCount
         warning = journal.snapshotWarning
         backup = try visitor.backup(of: journal.identity)
+    }
+}
+
+extension StoppedNode {
+    /// How often ``newest(seed:knownLevel:open:)`` tries to read a directory.
+    package static var maxReads: Int { 5 }
+
+    /// Recovers everything in a directory, even while its node writes to it.
+    ///
+    /// The journal records a commit only with a later entry, so the last acknowledged change looks uncommitted, and must
+    /// be included. Batches are numbered and have checksums, so a read that succeeds has seen a prefix of the journal. A
+    /// read fails if the node overtakes it or deletes a file, and is then repeated.
+    /// - Parameter open: Opens the directory, once for each attempt.
+    package static func newest(
+        seed: UInt64, knownLevel: UInt64? = nil, open: () -> some Disk
+    ) throws(BackupError) -> StoppedNode {
+        func read() throws(BackupError) -> StoppedNode {
+            var disk = open()
+            return try StoppedNode(recoveredFrom: &disk, seed: seed, includesUncommitted: true, knownLevel: knownLevel)
+        }
+        for _ in 1..<maxReads {
+            if let node = try? read() { return node }
+        }
+        return try read()
     }
 }
 

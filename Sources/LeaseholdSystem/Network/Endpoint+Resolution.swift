@@ -55,6 +55,12 @@ extension Endpoint {
         return unsafe leasehold_address_is_local(&raw) == 1 || leasehold_address_is_assigned(&raw) == 1
     }
 
+    /// Asks the name server to confirm a lookup that has found no such name. Blocks.
+    ///
+    /// A lookup returns the result of the last module in `nsswitch.conf`. With `files dns myhostname`, an outage of the
+    /// name server therefore looks like a name that is gone.
+    package func isConfirmedMissing() -> Bool { unsafe leasehold_name_is_missing(host) == 1 }
+
     /// Whether only this machine can connect to the endpoint. Resolves names, which may block.
     package func isLocal() throws(ResolutionError) -> Bool {
         for address in try resolve() {

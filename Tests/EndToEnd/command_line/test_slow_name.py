@@ -26,10 +26,16 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     if (!is_numeric && name != NULL && strstr(name, ".example") != NULL) {
         sleep(atoi(getenv("LOOKUP_SECONDS")));
         if (strncmp(name, "unanswered.", 11) == 0) return EAI_AGAIN;
-        if (strncmp(name, "gone.", 5) == 0) return EAI_NONAME;
+        if (strncmp(name, "gone.", 5) == 0 || strncmp(name, "hidden.", 7) == 0) return EAI_NONAME;
         name = "127.0.0.1";
     }
     return ((look_up *)dlsym(RTLD_NEXT, "getaddrinfo"))(name, service, hints, found);
+}
+
+// A later module of nsswitch.conf has hidden the outage of the name server from getaddrinfo.
+int res_search(const char *name, int class, int type, unsigned char *answer, int size) {
+    h_errno = strncmp(name, "hidden.", 7) == 0 ? TRY_AGAIN : HOST_NOT_FOUND;
+    return -1;
 }
 """
 
@@ -100,9 +106,10 @@ def test_restore_finds_the_working_cluster_behind_slow_lookups(library, cluster,
     assert status == 64 and "which has a leader" in error, error
 
 
-def test_restore_needs_force_if_no_name_server_answers(library, cluster, ports, tmp_path):
-    status, error = restore(library, cluster, ports, tmp_path, "unanswered.example")
-    assert status == 69 and "unanswered.example" in error and "--force" in error, error
+@pytest.mark.parametrize("name", ["unanswered.example", "hidden.example"])
+def test_restore_needs_force_if_no_name_server_answers(library, cluster, ports, tmp_path, name):
+    status, error = restore(library, cluster, ports, tmp_path, name)
+    assert status == 69 and name in error and "--force" in error, error
 
 
 def test_restore_needs_no_force_if_the_names_are_gone(library, cluster, ports, tmp_path):

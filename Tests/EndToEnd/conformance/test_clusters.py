@@ -35,7 +35,7 @@ def save_backup(lab):
 def restore(node, file):
     """Starts a stopped node as the only one of a restored cluster."""
     shutil.rmtree(node.data, ignore_errors=True)
-    flags = ["--data", node.data, "--nodes", node.client_address, "--quarantine", "0s"]
+    flags = ["--data", node.data, "--nodes", node.client_address, "--quarantine", "0s", "--force"]
     CommandLine(node.cluster.binary, node.client_address).value(None, "backup", "restore", file, *flags)
     node.declare(node.id)
     node.start()

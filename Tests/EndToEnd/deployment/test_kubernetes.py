@@ -308,7 +308,7 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
     assert release.ready_pods() == []
     assert holders.losses(), "the check of the other tests notices no loss"
 
-    commands = release.text("backup restore", {"--quarantine 2m": "--quarantine 15s"})
+    commands = release.text("backup restore", {"restore - <": "restore - --quarantine 15s <"})
     assert len(re.findall(r"^\S", commands, re.MULTILINE)) <= 3
     if 0 in lost:
         commands = commands.split("\n", 1)[1].replace("last.backup", "leases.backup")
@@ -324,9 +324,9 @@ def test_scheduled_backup_is_restored_from_its_volume(prepared):
     prepared.install("--set backups.enabled=true,backups.every=5s,backups.keep=1000")
     holders, old = Holders(prepared), prepared.status()["cluster"]
     path = wait_for(backups, TIMEOUT, "a scheduled backup", 2)[-1]
-    lose_volumes(prepared, (1, 2))
+    lose_volumes(prepared, (0, 1, 2))
     wait_for(lambda: not prepared.ready_pods(), TIMEOUT, "the loss of the majority", 2)
-    commands = prepared.text("backup restore", {"- --quarantine 2m < last.backup": f"{path} --quarantine 15s"})
+    commands = prepared.text("backup restore", {"- < last.backup": f"{path} --quarantine 15s"})
     prepared.shell(commands.split("\n", 1)[1])
     assert prepared.wait_until_settled(3)["cluster"] != old
     holders.wait_for_tokens(above=max(holders.tokens))

@@ -229,7 +229,7 @@ def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
     wait_for(lambda: "waits for a majority" in survivor.journal(), 60, "the advice to restore", 0.5)
 
     pid = survivor.service("MainPID")
-    survivor.shell(block(RESTORE_PAGE, "--force --uncommitted") + block(RESTORE_PAGE, "runuser"))
+    survivor.shell(block(RESTORE_PAGE, "/root/last.backup --data") + block(RESTORE_PAGE, "runuser"))
     assert wait_until_as_declared(operator)["cluster"] != old
     assert survivor.service("MainPID") == pid and survivor.path("/var/lib/leasehold/previous/identity").exists()
     operator.shell(block(RESTORE_PAGE, "end-quarantine --force"))

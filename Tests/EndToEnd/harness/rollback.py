@@ -34,7 +34,6 @@ class SnapshottedNode:
         file = f"{self.cluster.directory}/backup"
         self.line.value(None, "backup", "save", file)
         self.node.lose_disk()
-        self.line.value(
-            None, "backup", "restore", file, "--data", self.node.data, "--nodes", self.cluster.endpoints, "--quarantine", "0s"
-        )
+        flags = ["--data", self.node.data, "--nodes", self.cluster.endpoints, "--quarantine", "0s", "--force"]
+        self.line.value(None, "backup", "restore", file, *flags)
         self.cluster.start()

@@ -26,7 +26,7 @@ def backup(module_stage):
         node.kill()
     line = CommandLine(cluster.binary, cluster.endpoints)
     file = f"{cluster.directory}/leases.backup"
-    line.value(None, "backup", "save", file, "--data", cluster.nodes[1].data, "--uncommitted")
+    line.value(None, "backup", "save", file, "--data", cluster.nodes[1].data)
     line.value(None, "backup", "inspect", file)
     for node in cluster.nodes.values():
         shutil.rmtree(node.data)
@@ -44,7 +44,7 @@ def restore(stage, name, file, *flags):
 
 @pytest.fixture(scope="module")
 def cluster(module_stage, backup):
-    return restore(module_stage, "restored", backup.file, "--quarantine", "0s", "--block", "client/stolen")[0]
+    return restore(module_stage, "restored", backup.file, "--quarantine", "0s", "--force", "--block", "client/stolen")[0]
 
 
 def new_tokens(cluster):

@@ -139,7 +139,7 @@ def test_voter_keeps_serving_until_its_exit_is_safe(declared):
 
 def restore(declared, node, backup, *flags):
     return declared.line.value(
-        None, "backup", "restore", backup, "--config", node.config, "--quarantine", "0s", *flags, seconds=60
+        None, "backup", "restore", backup, "--config", node.config, "--quarantine", "1s", *flags, seconds=60
     )
 
 
@@ -164,12 +164,12 @@ def save_and_lose_two_disks(declared):
 def test_restore_on_the_running_survivor(declared):
     _, token, old = save_and_lose_two_disks(declared)
     survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
-    declared.line.value(None, "backup", "save", backup, "--data", survivor.data, "--force", "--uncommitted")
+    declared.line.value(None, "backup", "save", backup, "--data", survivor.data, "--force")
     del declared.line.environment["LEASEHOLD_TLS"]
     restored = restore(declared, survivor, backup, "--force")
     declared.declare(1, 2, 3)
     assert declared.settle()["cluster"] == restored["cluster"] != old
-    assert int(declared.line.value(None, "acquire", "db/b")["token"]) > token
+    assert int(declared.line.value(None, "acquire", "db/b", "--wait", "10s")["token"]) > token
     assert os.path.exists(f"{survivor.data}/previous/identity")
 
 

@@ -266,7 +266,7 @@ def save_backup_and_cut(cluster):
 
 
 def restore_words(cluster, backup):
-    return ["backup", "restore", backup, "--config", cluster.nodes[1].config, "--quarantine", "0s"]
+    return ["backup", "restore", backup, "--config", cluster.nodes[1].config, "--quarantine", "0s", "--force"]
 
 
 def restore(cluster, backup):

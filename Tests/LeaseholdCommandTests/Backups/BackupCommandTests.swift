@@ -170,15 +170,15 @@ final class BackupCommandTests: XCTestCase {
         assertContains(restored.table, "quarantine   no leases for the first 24h\n")
 
         // A process that another test starts may have inherited the restore's lock for a moment.
-        let saved = try StoppedNodeBackup(scratch("deep/1"), to: scratch("g"), takesUncommitted: false, isRunning: true)
-        assertHasSuffix(text(saved.jsonFields), #", "node": 1, "uncommitted": 0, "uncommitted_included": false}"#)
+        let saved = try StoppedNodeBackup(scratch("deep/1"), to: scratch("g"), isRunning: true)
+        assertHasSuffix(text(saved.jsonFields), #", "node": 1, "uncommitted": 0, "uncommitted_included": true}"#)
         let (backup, _) = try BackupFile.read(scratch("g"))
         XCTAssertEqual(backup.machine.leaseCount, 2)
         XCTAssertEqual(backup.quarantineRemaining, .seconds(86_400))
         assertHasSuffix(saved.table, "\nSaved from node 1.\n")
         assertContains(saved.table, "quarantine   no leases are granted for another 24h\n")
         _ = try RestoredNode(
-            scratch("g"), as: Self.node, in: scratch("2"), at: clock, quarantine: .zero, journal: Self.small)
+            scratch("g"), as: Self.node, in: scratch("2"), at: clock, quarantine: .seconds(60), journal: Self.small)
         XCTAssertEqual(scratch.names, ["2", "deep", "f", "g"], "no other files are left")
     }
 
@@ -189,7 +189,7 @@ final class BackupCommandTests: XCTestCase {
         let clock = WallTime(Self.saved.rawValue + 1_000_000_000)
         func restore(_ name: String, _ rights: RestoredRights) throws(CommandError) -> RestoredNode {
             try RestoredNode(
-                scratch("f"), as: Self.node, in: scratch(name), at: clock, quarantine: .zero, rights: rights,
+                scratch("f"), as: Self.node, in: scratch(name), at: clock, quarantine: .seconds(60), rights: rights,
                 journal: Self.small)
         }
         // Nobody could change the rules.
@@ -300,7 +300,7 @@ final class BackupCommandTests: XCTestCase {
         }
         XCTAssertEqual(try failure(["backup", "save", scratch("g"), "--data", scratch("1")])?.code, .ioError)
         try FileSystem.rename(scratch("1/identity.tmp"), to: scratch("1/identity"))
-        _ = try StoppedNodeBackup(scratch("1"), to: scratch("g"), takesUncommitted: false)
+        _ = try StoppedNodeBackup(scratch("1"), to: scratch("g"))
     }
 
     func testOtherDirectoriesAreNotChanged() throws {
@@ -336,7 +336,7 @@ final class BackupCommandTests: XCTestCase {
     func testFlagsOfRunningAndStoppedNodesExcludeEachOther() {
         let cases: [String] = [
             "--data /nothing --endpoints a:1", "--data /nothing --node 1", "--data /nothing --timeout 1s",
-            "--uncommitted",
+            "--force",
             "--node first",
         ]
         forEachCase(cases) { flags in

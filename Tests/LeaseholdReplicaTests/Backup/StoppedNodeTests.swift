@@ -147,6 +147,9 @@ final class StoppedNodeTests: XCTestCase {
         assertThrows(BackupError.nothingCommitted) { try StoppedNode(recoveredFrom: &uninitialized, seed: 1) }
         // After the bootstrap, the node does not know of a commit yet.
         assertThrows(BackupError.nothingCommitted) { try ScriptedDirectory().readStoppedNode() }
+        assertThrows(BackupError.nothingCommitted) {
+            try ScriptedDirectory().readStoppedNode(includesUncommitted: true)
+        }
     }
 
     func testDamagedDirectoryIsRefusedWithItsPosition() throws {

@@ -1,0 +1,95 @@
+internal import CommandLineToolkit
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdJournal
+internal import LeaseholdReplica
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// The reasons to refuse a restore. `--force` overrides all of them at once, so a refusal must list them all.
+package struct RestoreGuards {
+    private let isForced: Bool
+    private var reasons: [(code: ErrorCode, text: String)] = []
+
+    /// Guards that have found nothing yet.
+    package init(isForced: Bool = false) { self.isForced = isForced }
+
+    /// A restore would take a voter from a working cluster, and start a second one beside it.
+    ///
+    /// After a disaster, nodes are silent, or their names are gone. But a name server that does not answer may hide a
+    /// working cluster, and so may a node that refuses this command's TLS settings.
+    mutating func lookForLeader(among declaration: Declaration) throws(CommandError) {
+        guard !isForced else { return }
+        let lookupTime = Nanoseconds.seconds(30)
+        let answerTime = Nanoseconds.seconds(2)
+        let addresses = (declaration.list.nodes + [declaration.own]).compactMap { Endpoint($0.clientAddress) }
+        let probe = try ClusterProbe.askOrFail(
+            .statusOfMembers, at: addresses, within: lookupTime + answerTime, answerTime: answerTime)
+        if let status = probe.nodes.map(\.status).first(where: \.isUpToDate) {
+            add(
+                "The node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a leader. This node "
+                    + "would start a second cluster, which the other nodes do not join.")
+        }
+        for failure in probe.failures where failure.address != declaration.own.clientAddress {
+            guard failure.cause.isAboutSettings, failure.cause != .wrongPort else { continue }
+            add(
+                "The node at \(failure.address) is running, but does not say whether it has a leader (\(failure.detail)). "
+                    + "Give the same settings as to leasehold serve, or stop all old nodes.")
+        }
+        let withoutAddress = probe.dialFailures.filter { $0.failure == .unresolvable }.map(\.endpoint)
+        let hidden = addresses.first { endpoint in
+            probe.isUnresolved(endpoint) || (withoutAddress.contains(endpoint) && !endpoint.isConfirmedMissing())
+        }
+        if let hidden {
+            add(
+                "No name server has answered for \(hidden), so the old cluster may still be working. Repair the lookup of "
+                    + "that name, or make sure that all old nodes have stopped.", .unreachable)
+        }
+    }
+
+    /// Throws if any guard applies, including those that depend on the directory.
+    func requireNone(
+        restoring backup: borrowing Backup, from path: String, onto target: RestoreTarget, in directory: String,
+        quarantine: Nanoseconds
+    ) throws(CommandError) {
+        guard !isForced else { return }
+        var all = self
+        let previous = "\(directory)/\(DirectoryReplacement.previous)"
+        let header = backup.header
+        let source = Self.describe(LogPosition(index: header.lastIndex, term: header.lastTerm), at: header.wallTime)
+        func comparison(_ folder: String, _ contents: RestoreTarget.Contents) -> String {
+            let origin = contents.cluster == header.cluster ? "" : ", in a cluster that was restored from the same one"
+            return "\(folder) has newer data than the backup: \(Self.describe(contents.last, at: contents.wallTime))"
+                + "\(origin), against \(source). The new cluster would lack all changes to records, jobs, rules and "
+                + "settings between the two."
+        }
+        func alternative(_ folder: String) -> String {
+            "To restore the newer data, give \(shellQuoted(folder)) instead of \(shellQuoted(path))."
+        }
+        for risk in target.risks(ofRestoring: backup, quarantine: quarantine) {
+            switch risk {
+            case .newerData(let contents):
+                let fate = target.keepsCurrent ? "would move to \(previous)" : "would be deleted"
+                let loss = target.deletesPrevious ? ", and replace the data there" : ""
+                all.add("\(comparison(directory, contents)) That data \(fate)\(loss). \(alternative(directory))")
+            case .newerPrevious(let contents):
+                all.add("\(comparison(previous, contents)) That data would be deleted. \(alternative(previous))")
+            case .shortQuarantine(let longestHold):
+                let needed = formatDuration(QuarantineProposal(longestHold: longestHold).duration)
+                all.add(
+                    "A quarantine of \(formatDuration(quarantine)) is too short: clients have requested leases that last "
+                        + "\(formatDuration(longestHold)), so two clients could hold the same lease. Give at least "
+                        + "--quarantine \(needed), or leave the flag out.")
+            }
+        }
+        guard let first = all.reasons.first else { return }
+        let list = all.reasons.map { "\n- \($0.text)" }.joined()
+        throw CommandError(first.code, "nothing was restored:\(list)\n--force restores in spite of all that")
+    }
+
+    private mutating func add(_ text: String, _ code: ErrorCode = .usage) { reasons.append((code, text)) }
+
+    private static func describe(_ last: LogPosition, at time: WallTime) -> String {
+        "entry \(last.index) of term \(last.term) from \(calendarTime(time)) UTC"
+    }
+}

@@ -83,8 +83,10 @@ package struct RestoreGuards {
             }
         }
         guard let first = all.reasons.first else { return }
-        let list = all.reasons.map { "\n- \($0.text)" }.joined()
-        throw CommandError(first.code, "nothing was restored:\(list)\n--force restores in spite of all that")
+        // The message of an error is one line.
+        let numbered = zip(1..., all.reasons).map { "(\($0)) \($1.text)" }.joined(separator: " ")
+        let list = all.reasons.count == 1 ? first.text : numbered
+        throw CommandError(first.code, "nothing was restored. \(list) Add --force only if you accept these risks")
     }
 
     private mutating func add(_ text: String, _ code: ErrorCode = .usage) { reasons.append((code, text)) }

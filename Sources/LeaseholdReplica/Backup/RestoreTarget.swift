@@ -58,7 +58,8 @@ package struct RestoreTarget: Sendable {
     /// After a restore, `previous` may have the only copy of the newest data. A restored cluster that has never left its
     /// quarantine is little more than a copy of its backup, so it must not displace that data.
     package var keepsCurrent: Bool {
-        let isDisposable = current?.isInFirstQuarantine == true
+        // Even a quarantine of zero seconds ends only when the node runs.
+        let isDisposable = current.map { $0.isInFirstQuarantine || $0.isUnchangedSinceRestore } ?? false
         return hasData && !(hasPrevious && isDisposable)
     }
 

@@ -75,7 +75,7 @@ def test_claim_from_before_the_restore_cannot_be_renewed(cluster, backup):
 
 
 def test_restored_node_grows_to_three_with_all_leases_and_higher_tokens(stage, backup):
-    cluster, _ = restore(stage, "growing", backup.file, "--quarantine", "0s")
+    cluster, _ = restore(stage, "growing", backup.file, "--quarantine", "0s", "--force")
     line = CommandLine(stage.binary, cluster.endpoints)
     for other in (2, 3):
         cluster.join(other)
@@ -91,7 +91,7 @@ def test_restored_node_grows_to_three_with_all_leases_and_higher_tokens(stage, b
 def test_two_restores_of_one_backup_share_no_token(stage, cluster, backup):
     # New tokens depend on the clock's second, so two restores within a second would share tokens.
     time.sleep(1.1)
-    second, _ = restore(stage, "second", backup.file, "--quarantine", "0s")
+    second, _ = restore(stage, "second", backup.file, "--quarantine", "0s", "--force")
     shared = set(new_tokens(cluster)) & set(new_tokens(second))
     assert shared == set(), "tokens that both restored clusters issued"
 

@@ -134,7 +134,7 @@ def test_node_with_the_only_copy_of_a_grant_keeps_it_for_a_restore(cluster):
     cluster.await_automation("waiting", "has committed entries that the leader lacks")
     for other in (node, absent):
         other.lose_disk()
-    assert restore(cluster, keeper, keeper.data, "--quarantine", "0s")[0] == 0
+    assert restore(cluster, keeper, keeper.data, "--quarantine", "0s", "--force")[0] == 0
     assert grant(cluster, "new") > highest
     assert cluster.line.value(None, "get", "db/4")["holders"]
 

@@ -37,6 +37,7 @@ def test_refusal_lists_all_guards_and_its_advice_works(crashed):
     message = crashed.line.failure(64, "usage", *words, "--quarantine", "2m")["message"]
     assert f"{crashed.data} has newer data" in message and f"give {crashed.data} instead" in message
     assert "at least --quarantine 1h" in message and "--force" in message
+    assert " (1) " in message and " (2) " in message and message.isprintable()
     assert not os.path.exists(f"{crashed.data}/previous")
     restored = crashed.line.value(None, "backup", "restore", crashed.data, *crashed.flags, "--quarantine", "1h")
     assert int(restored["old_last"]) >= crashed.last

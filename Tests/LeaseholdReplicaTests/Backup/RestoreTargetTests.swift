@@ -104,6 +104,13 @@ final class RestoreTargetTests: XCTestCase {
         XCTAssertEqual(try previous(of: disk), newest.header)
     }
 
+    func testDirectoryWithoutAQuarantineDoesNotDisplacePreviousBeforeItsStart() throws {
+        var (disk, older, newest) = try survivor()
+        try restore(older, on: &disk, quarantine: .zero)
+        try restore(older, on: &disk)
+        XCTAssertEqual(try previous(of: disk), newest.header)
+    }
+
     func testDirectoryInQuarantineMovesToAnEmptyPrevious() throws {
         let (_, older, newest) = try survivor()
         var disk = SimulatedDisk()

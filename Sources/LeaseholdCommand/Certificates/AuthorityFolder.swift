@@ -89,14 +89,15 @@ package struct AuthorityFolder: Sendable {
         do throws(SystemError) { try FileSystem.makeDirectory(temporary.path) } catch {
             throw CommandError(.ioError, "\(folder) cannot be created: \(error)")
         }
-        for (name, bytes) in try files(for: identity, lifetime: lifetime) { try temporary.write(bytes, to: name) }
+        let days = identity.lifetime(requested: lifetime, position: position(of: identity))
+        for (name, bytes) in try files(for: identity, days: days) { try temporary.write(bytes, to: name) }
         try temporary.move(to: folder)
         return folder
     }
 
     /// The contents of an identity's folder.
     private func files(
-        for identity: CertificateIdentity, lifetime: Int?
+        for identity: CertificateIdentity, days: Int
     ) throws(CommandError) -> [(name: String, bytes: [UInt8])] {
         let authorities = try read(CertificateFolder.authoritiesName)
         let authority = CertificateRequest.Issued(certificate: authorities, key: try read(Self.keyName))
@@ -111,9 +112,7 @@ package struct AuthorityFolder: Sendable {
                     reason: "the CA has expired at \(calendarTime(end)) UTC; replace it with leasehold cert add-ca, "
                         + "cert renew, and cert drop-old-ca")
             }
-            let issued = try identity.request(
-                lifetime: lifetime, authorityEnds: end - SystemClocks.wall, position: position(of: identity)
-            ).issue(
+            let issued = try identity.request(lifetime: days, authorityEnds: end - SystemClocks.wall).issue(
                 by: authority)
             return [
                 (CertificateFolder.authoritiesName, authorities),
@@ -150,22 +149,26 @@ package struct AuthorityFolder: Sendable {
 
     /// Gives each identity a new key and certificate with the same names. After ``addNextAuthority()``, the next CA signs
     /// them, and from then on all others.
-    /// - Parameter addedHosts: Returns the host names and addresses that an identity gets in addition.
+    /// - Parameters:
+    ///   - lifetime: The lifetime in days. Nil: each certificate keeps its own.
+    ///   - addedHosts: Returns the host names and addresses that an identity gets in addition.
     package func renew(
         lifetime: Int?, addedHosts: (CertificateIdentity) throws(CommandError) -> [String] = { _ in [] }
     ) throws(CommandError) -> [SignedIdentity] {
         // All names are checked before the first file changes.
         let identities = try identities().map { (signed) throws(CommandError) in
-            (path: signed.path, identity: try signed.identity.adding(hosts: addedHosts(signed.identity)))
+            (signed: signed, identity: try signed.identity.adding(hosts: addedHosts(signed.identity)))
         }
         if (try? FileSystem.kind(of: "\(path)/\(Self.nextKeyName)")) == .file {
             do throws(SystemError) {
                 try FileSystem.rename("\(path)/\(Self.nextKeyName)", to: "\(path)/\(Self.keyName)")
             } catch { throw CommandError(.ioError, "\(path)/\(Self.keyName): \(error)") }
         }
-        for identity in identities {
-            let folder = AuthorityFolder(unchecked: identity.path)
-            for (name, bytes) in try files(for: identity.identity, lifetime: lifetime) {
+        for (signed, identity) in identities {
+            let folder = AuthorityFolder(unchecked: signed.path)
+            // The lifetimes of existing nodes are already staggered.
+            let days = lifetime.map { identity.lifetime(requested: $0, position: position(of: identity)) }
+            for (name, bytes) in try files(for: identity, days: days ?? signed.lifetime) {
                 try folder.replace(name, with: bytes)
             }
         }

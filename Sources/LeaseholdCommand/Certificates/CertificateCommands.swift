@@ -149,10 +149,13 @@ extension Subcommand {
             .value(
                 "host", "A,B",
                 "add host names and addresses to all nodes; NODE=NAME to one node, client/web=NAME to a client"),
-            .lifetime,
+            .value("ttl", "TIME", "new lifetime of all certificates, such as 90d (default: each keeps its own)"),
         ],
         summary: "Replace the certificates and keys of all identities.",
-        details: "The names stay. Copy the folders to their machines: running nodes and programs notice the new files.",
+        details: """
+            Each certificate keeps its names, and is valid for its original lifetime from now on. Copy the folders to their
+            machines: running nodes and programs notice the new files.
+            """,
         prerequisite: "after leasehold cert create certs", example: "leasehold cert renew certs"
     ) { (arguments) throws(CommandError) -> Int32 in
         let (folder, hosts) = (try AuthorityFolder(arguments.positionals[0]), try arguments.hosts())
@@ -271,7 +274,7 @@ extension Arguments {
     fileprivate func lifetime() throws(CommandError) -> Int? {
         guard let time = try duration("ttl") else { return nil }
         let (days, rest) = time.milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
-        guard rest == 0, (1...3_650).contains(days) else {
+        guard rest == 0, CertificateIdentity.lifetimes.contains(Int(days)) else {
             throw CommandError(.usage, "--ttl of a certificate takes whole days, from 1d to 3650d")
         }
         return Int(days)

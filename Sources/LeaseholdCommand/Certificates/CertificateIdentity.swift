@@ -18,6 +18,8 @@ package struct CertificateIdentity: Hashable, Sendable {
 
     /// The name of the identity that all nodes can share. No host has it.
     package static let anyNode = "*"
+    /// The possible lifetimes of a certificate, in days.
+    static let lifetimes = 1...3_650
 
     /// Creates an identity, with checked names.
     package init(_ kind: Kind, _ name: String, hosts: [String] = []) throws(CommandError) {
@@ -77,17 +79,28 @@ package struct CertificateIdentity: Hashable, Sendable {
         "\(kind.rawValue)-" + (name == Self.anyNode ? "any" : name.replacingEach("/", with: "-"))
     }
 
+    /// The lifetime of a new certificate, in days.
+    /// - Parameters:
+    ///   - days: The lifetime that the user has asked for. Nil: 5 years for nodes, 1 year for others.
+    ///   - position: The position of a node among the nodes of its CA.
+    func lifetime(requested days: Int?, position: Int) -> Int {
+        let days = days ?? (kind == .node ? 5 * 365 : 365)
+        return days - stagger(days, position: position)
+    }
+
     /// The certificate to create.
     /// - Parameters:
-    ///   - days: The lifetime in days. Nil: 5 years for nodes, 1 year for others.
+    ///   - days: The lifetime in days.
     ///   - authorityEnds: How long the CA is still valid.
-    ///   - position: The position of a node among the nodes of its CA.
-    package func request(lifetime days: Int?, authorityEnds: Nanoseconds, position: Int = 0) -> CertificateRequest {
-        let days = days ?? (kind == .node ? 5 * 365 : 365)
-        let lifetime = Nanoseconds.seconds(Int64(days - stagger(days, position: position)) * 86_400)
-        return CertificateRequest(
+    package func request(lifetime days: Int, authorityEnds: Nanoseconds) -> CertificateRequest {
+        let lifetime = Nanoseconds.seconds(Int64(days) * 86_400)
+        var request = CertificateRequest(
             role: kind == .node || !hosts.isEmpty ? .server : .client, uri: "leasehold:\(fullName)",
             commonName: fullName, hosts: hosts, lifetime: min(lifetime, authorityEnds))
+        // A renewal copies the length of the period of validity. If the CA cuts its end short, it begins earlier, so
+        // that a renewal by the next CA gives the full lifetime again.
+        request.age = request.age + (lifetime - request.lifetime)
+        return request
     }
 
     /// How many days earlier than others the certificate of a node expires. The first expiration then costs one node, and
@@ -119,6 +132,12 @@ package struct SignedIdentity: Sendable {
         } catch { throw CommandError(error) }
         self.path = path
         identity = try CertificateIdentity(certificate, path: file)
+    }
+
+    /// The lifetime that a renewal keeps, in days. Rounding removes the hour by which a certificate is backdated.
+    var lifetime: Int {
+        let days = Int((certificate.validity.lifetimeSeconds + 43_200) / 86_400)
+        return min(max(days, CertificateIdentity.lifetimes.lowerBound), CertificateIdentity.lifetimes.upperBound)
     }
 
     /// How long the certificate is still valid. Negative if it has expired.

@@ -95,6 +95,35 @@ final class AuthorityFolderTests: XCTestCase {
         assertThrows(CommandError.self) { _ = try AuthorityFolder("\(folder.path)/node-n1") }
     }
 
+    func testRenewalKeepsEachLifetimeUnlessOneIsGiven() throws {
+        let directory = try TemporaryDirectory()
+        let folder = try directory.create()
+        try folder.issue(try CertificateIdentity(.client, "guest"), lifetime: 7)
+        func renew(lifetime: Int?) throws -> [Int64] {
+            try folder.renew(lifetime: lifetime).map { $0.certificate.validity.lifetimeSeconds / 86_400 }
+        }
+        for _ in 1...2 { XCTAssertEqual(try renew(lifetime: nil), [365, 7, 1_825, 1_795, 1_765]) }
+        XCTAssertEqual(try renew(lifetime: 48), [48, 48, 48, 46, 44])
+        XCTAssertEqual(try renew(lifetime: nil), [48, 48, 48, 46, 44])
+    }
+
+    func testNextAuthorityRestoresALifetimeThatTheOldOneHasCutShort() throws {
+        let directory = try TemporaryDirectory()
+        let folder = try directory.create(nodes: 1...2)
+        XCTAssertNotNil(
+            try directory.openssl(
+                "x509", "-in", "certs/ca.crt", "-signkey", "certs/ca.key", "-days", "20", "-out", "certs/ca.crt"))
+        func renew() throws -> [Int64] {
+            try folder.renew(lifetime: nil).map { identity in
+                ((identity.certificate.validUntil - SystemClocks.wall).milliseconds + 43_200_000) / 86_400_000
+            }
+        }
+        XCTAssertEqual(try renew(), [20, 20, 20])
+        XCTAssertTrue(try directory.verifies("node-n1"))
+        try folder.addNextAuthority()
+        XCTAssertEqual(try renew(), [365, 1_825, 1_795])
+    }
+
     func testInvalidNamesAreRefused() {
         let cases: [String] = ["", "a,URI:leasehold:admin/x", "a b", "é", String(repeating: "a", count: 251)]
         forEachCase(cases) { name in

@@ -81,6 +81,15 @@ int32_t leasehold_is_private(int32_t descriptor) {
     return fstat(descriptor, &status) == 0 && (status.st_mode & S_IROTH) == 0;
 }
 
+int32_t leasehold_make_private(int32_t descriptor) {
+    struct stat status;
+    if (fstat(descriptor, &status) < 0) return -errno;
+    if (!S_ISREG(status.st_mode) || (status.st_mode & S_IROTH) == 0) return 0;
+    if (fchmod(descriptor, S_IRUSR | S_IWUSR) < 0) return -errno;
+    // A file system without modes, such as a mounted bucket, may report success and change nothing.
+    return leasehold_is_private(descriptor) ? 0 : -ENOTSUP;
+}
+
 int32_t leasehold_ownership_of(const char *path, leasehold_ownership *ownership) {
     struct stat status;
     if (lstat(path, &status) < 0) return errno == ENOENT ? 0 : -errno;

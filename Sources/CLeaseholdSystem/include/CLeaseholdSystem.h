@@ -184,6 +184,8 @@ int64_t leasehold_size(int32_t descriptor);
 int32_t leasehold_is_deleted(int32_t descriptor);
 // Returns 1 if only the owner and the group of an open file can read it, else 0.
 int32_t leasehold_is_private(int32_t descriptor);
+// Gives an open file the mode 600 if it is a regular file that all users can read.
+int32_t leasehold_make_private(int32_t descriptor);
 // Who controls an entry of a directory.
 typedef struct {
     bool is_link, is_own, is_of_root, is_of_own_group, group_can_write, all_can_write, is_sticky;

@@ -16,12 +16,12 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Create a secret for a client without a certificate.",
         details: """
-            The secret is printed once, and cannot be shown again. Save it in a file that only the client can read. Anyone who
-            has it can act as the client. Only administrators can create credentials.
+            The secret is printed once, and cannot be shown again. Anyone who has it can act as the client, so if standard
+            output is a file that all users can read, that file gets mode 600. Only administrators can create credentials.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold credential create client/worker --note "billing cron" > worker.credential
+            (umask 077; leasehold credential create client/worker --note "billing cron" > worker.credential)
             leasehold list --credential-file worker.credential
             """,
         synonyms: ["token", "user"]
@@ -58,6 +58,7 @@ extension Subcommand {
         let result = JSON.object([
             ("id", .decimalString(id.rawValue)), ("identity", .string(identity)), ("secret", .string(secret)),
         ])
+        arguments.output.prepareForSecret()
         try arguments.output.write(result, done: "credential \(id) was created") { "\(secret)\n" }
         return 0
     }

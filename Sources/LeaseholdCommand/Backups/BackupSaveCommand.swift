@@ -24,7 +24,8 @@ extension Subcommand {
             If the cluster has a leader, one reachable node is enough, even a follower behind a tunnel.
 
             If FILE is -, the backup goes to standard output and the report to standard error. Check the exit status: after
-            a failure the output is incomplete, and inspect and restore refuse it.
+            a failure the output is incomplete, and inspect and restore refuse it. A backup reveals all leases, records and
+            rules. If standard output is a file that all users can read, it gets mode 600. Before a pipe, run umask 077.
 
             With --data, the node must be stopped, unless you add --force. Its directory is not changed: keep it until a
             restore has worked, or for the return of the node. If several nodes are left, save a backup from each,
@@ -45,6 +46,7 @@ extension Subcommand {
                 "standard output is a terminal, and a backup is binary; redirect it to a file or a pipe, and run "
                     + "kubectl exec or docker exec without -t")
         }
+        if isStream { arguments.output.prepareForSecret() }
         let output = Output(format: arguments.output.format, to: isStream ? .error : .output)
         if let data = arguments.text("data") {
             for other in ["endpoints", "timeout", "node"] where arguments.text(other) != nil {

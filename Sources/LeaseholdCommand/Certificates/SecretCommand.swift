@@ -10,7 +10,8 @@ extension Subcommand {
             SECRET is the name of the Secret. Without NAMESPACE, kubectl uses its current one.
 
             Pipe the output into kubectl apply -f -, and again after cert renew. The Secret contains ca.crt, tls.crt and
-            tls.key of this identity, and never the key of the CA.
+            tls.key of this identity, and never the key of the CA. If standard output is a file that all users can read,
+            that file gets mode 600.
             """,
         example: """
             leasehold cert create pod-certs --nodes any
@@ -32,6 +33,7 @@ extension Subcommand {
         let header = [("apiVersion", "v1"), ("kind", "Secret"), ("type", "kubernetes.io/tls")]
         func json(_ fields: [(String, String)]) -> [(String, JSON)] { fields.map { ($0, .string($1)) } }
         func yaml(_ fields: [(String, String)]) -> String { fields.map { "  \($0): \"\($1)\"\n" }.joined() }
+        arguments.output.prepareForSecret()
         try arguments.output.write(
             .object(json(header) + [("metadata", .object(json(metadata))), ("data", .object(json(data)))])
         ) { header.map { "\($0): \($1)\n" }.joined() + "metadata:\n\(yaml(metadata))data:\n\(yaml(data))" }

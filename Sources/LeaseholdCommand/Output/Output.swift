@@ -54,6 +54,16 @@ package struct Output: Sendable {
         }
     }
 
+    /// Keeps other users from reading the file that the shell has created for the output. Call this before the first
+    /// byte of a secret.
+    func prepareForSecret() {
+        do throws(SystemError) { try stream.makePrivate() } catch {
+            warn(
+                "all users can read the file that receives this secret, and its mode cannot be changed (\(error.code)); "
+                    + "move the secret to a private file")
+        }
+    }
+
     /// Writes a line for people to standard error, about a command that may not have the intended effect.
     func warn(_ text: String) { StandardStream.error.write("leasehold: warning: \(printable(text))\n") }
 

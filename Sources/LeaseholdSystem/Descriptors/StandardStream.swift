@@ -26,6 +26,11 @@ package struct StandardStream: Sendable {
         return bytes
     }
 
+    /// Sets the mode 600 if the stream is a regular file that all users can read.
+    package func makePrivate() throws(SystemError) {
+        _ = try syscall(.chmod) { leasehold_make_private(descriptor) }
+    }
+
     /// The priorities of syslog(3) that Leasehold uses.
     package enum Priority: Int {
         case error = 3

@@ -80,5 +80,5 @@ def test_clients_are_accepted_with_their_credentials(tools, namespace, stage):
     (terminal.home / "rules").write_text(block(CONSUL, "hold consul-session/"))
     assert "I hold the lock" in terminal.run_with_gateway(block(CONSUL, "rule set"))
     assert re.search(r'"leases": \[.*"jobs/cleanup"', terminal.run(block(HTTP, "--cacert")))
-    script = block(KUBERNETES, "use-context") + block(KUBERNETES, "set-credentials") + block(KUBERNETES, "kubectl apply")
+    script = block(KUBERNETES, "use-context") + block(KUBERNETES, "tokenFile") + block(KUBERNETES, "kubectl apply")
     assert "worker-1" in terminal.run(script)

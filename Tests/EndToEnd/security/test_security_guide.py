@@ -84,6 +84,11 @@ def test_guide_creates_certificates_with_openssl(stage):
     root = issue(stage, "company", None, AUTHORITY)
     shell(stage, f"cp {root}/tls.crt root.crt; cp {root}/tls.key root.key")
     shell(stage, block(PAGE, "openssl req").replace("10.0.0.1", "127.0.0.1"))
+    # OpenSSL 3 adds key identifiers unasked, so only the text shows that OpenSSL 4 would add them.
+    assert block(PAGE, "openssl req").count("authorityKeyIdentifier=") == 2 and "subjectKeyIdentifier=" in block(
+        PAGE, "openssl req"
+    )
+    shell(stage, "openssl verify -x509_strict -partial_chain -CAfile ca.crt node-127.0.0.1/tls.crt client-worker/tls.crt")
     cluster = Cluster(stage, "own", nodes=1, identity=f"{stage.directory}/admin-ana", tls=f"{stage.directory}/node-{{host}}")
     cluster.start()
     shell(stage, "leasehold acquire a --ttl 15s --tls client-worker", LEASEHOLD_ENDPOINTS=cluster.endpoints)
@@ -104,7 +109,7 @@ def test_guide_revokes_the_certificate_for_any_node(stage):
     certs = f"{stage.directory}/certs"
     node = Cluster(stage, "any", nodes=1, identity=f"{certs}/admin-ana", tls=f"{certs}/node-any").start()
     kept = shutil.copytree(f"{certs}/node-any", f"{stage.directory}/kept")
-    lines = block(PAGE, "drop-old-ca").splitlines()
+    _, *lines = block(PAGE, "drop-old-ca").splitlines()
     for step in range(0, len(lines), 2):
         assert refusal_of_proxy(node, kept) is None, f"refusal of the old certificate before {lines[step]}"
         known = len(log_lines(node, "certificate_loaded"))

@@ -182,6 +182,21 @@ final class ForeignCallTests: XCTestCase {
         }
     }
 
+    /// The key has the version 5. Without a text, the call begins again.
+    func testUnchangedWriteSucceedsOnlyIfTheKeyStillHasTheVersionThatWasRead() {
+        let cases: [(query: String, current: UInt64, text: String)] = [
+            ("", 5, "true\n"), ("", 6, ""), ("?cas=5", 5, "true\n"), ("?cas=5", 6, "false\n"), ("?cas=4", 5, "false\n"),
+            ("?cas=4&flags=1", 5, "false\n"), ("?flags=1", 5, ""),
+        ]
+        forEachCase(cases) { query, current, text in
+            var driver = try CallDriver("PUT /v1/kv/a\(query)", "same")
+            driver.answer([StoredRecord(name: "consul/a", content: Array("same".utf8), version: 5, createdIndex: 5)])
+            XCTAssertNil(driver.status, "only the cluster knows whether the caller may write")
+            driver.answer(.done(.outcome(.refused(.versionMismatch(current: current)))), after: .zero)
+            XCTAssertEqual(driver.text, text)
+        }
+    }
+
     /// A faulty node may answer with a key that is not under the prefix.
     func testKeyShorterThanThePrefixIsListedAsItIs() throws {
         var driver = try CallDriver("GET /v1/kv/long/prefix?keys&separator=/")

@@ -4,17 +4,26 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 /// Writes, locks, unlocks or deletes a key. The response is `true` or `false`.
+///
+/// As in Consul, a write that changes nothing keeps the key's version, and wakes no blocking read. Every accepted command
+/// creates a version, so the call reads the key first. If the key is already as requested, the command names a version
+/// that no key has. The cluster checks the caller's permissions and session before the version, so a version mismatch
+/// shows that it would have accepted the write.
 struct ConsulWriteCall: HTTPCall {
     var channel: CallChannel
     private let request: KeyWrite
     /// The records that a recursive deletion has read and not deleted yet, the next one last.
     private var remaining: [StoredRecord] = []
     private var conflicts = 0
+    /// The version of the key, if the last read has shown that the write would not change it.
+    private var unchangedVersion: UInt64?
 
     /// How often a write without a condition begins again, because another one came between its read and itself.
     private static let maxConflicts = 64
     /// A recursive deletion keeps this many keys in memory. Every connection can have one in progress.
     private static let keysPerRead = 16
+    /// A version is a log index, and no log gets this far.
+    private static let impossibleVersion = UInt64.max
 
     var collectsPages: Bool { false }
 
@@ -33,25 +42,37 @@ struct ConsulWriteCall: HTTPCall {
 
     /// Sends the first request. Like the other steps, it returns the response, or nil if a request is in flight.
     private mutating func begin(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) -> Bool? {
+        unchangedVersion = nil
+        var read = RecordsRequest(name: request.name)
+        read.wantsContent = request.value != nil
         switch request.condition {
-        case .version(let version): return try write(version: version, .none, &core, now)
-        case .acquire(let session):
-            try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
-                try core.get(name: ConsulSession.leaseName(of: session), timeout: timeout, now: now)
-            }
-        case .none, .release, .recursive:
-            var read = RecordsRequest(name: request.name)
-            read.wantsContent = false
-            if case .recursive = request.condition { (read.isPrefix, read.limit) = (true, Self.keysPerRead) }
-            try channel.read(read, &core, now: now)
+        // A creation or a deletion always changes the key.
+        case .version(let version) where version == 0 || request.value == nil:
+            return try write(version: version, .none, &core, now)
+        case .none, .version, .acquire: break
+        case .release: read.wantsContent = false
+        case .recursive: (read.isPrefix, read.limit) = (true, Self.keysPerRead)
         }
+        try channel.read(read, &core, now: now)
         return nil
+    }
+
+    /// Whether a key already has the value, the flags and the session of the request, and meets its condition.
+    private func wouldNotChange(_ record: StoredRecord) -> Bool {
+        guard record.content == request.value, record.flags == request.flags else { return false }
+        return switch request.condition {
+        case .none: true
+        case .version(let version): record.version == version
+        case .acquire(let session): record.holder == ConsulSession.leaseName(of: session)
+        case .release, .recursive: false
+        }
     }
 
     private mutating func write(
         _ name: String? = nil, version: UInt64?, _ claim: RecordWrite.ClaimAction, _ core: inout ClientCore,
         _ now: MonotonicTime
     ) throws(HTTPError) -> Bool? {
+        let version = unchangedVersion == nil ? version : Self.impossibleVersion
         let write = RecordWrite(
             name: name ?? request.name, content: request.value, version: version, claim: claim, flags: request.flags)
         try channel.write(write, &core, now: now)
@@ -62,6 +83,7 @@ struct ConsulWriteCall: HTTPCall {
         _ result: RequestResult, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> Bool? {
         switch (request.condition, result.refusal) {
+        case (_, .versionMismatch(let current)) where current == unchangedVersion: return true
         // Deleting a key that does not exist succeeds.
         case (.version, .versionMismatch(let current)): return request.value == nil && current == 0
         case (_, .versionMismatch):
@@ -75,7 +97,17 @@ struct ConsulWriteCall: HTTPCall {
         case (_, .claimUnknown): throw .foreignSession
         default: break
         }
-        switch (request.condition, try channel.answer(result)) {
+        let answer = try channel.answer(result)
+        if case .records(let response) = answer, let record = response.page.records.first, wouldNotChange(record) {
+            unchangedVersion = record.version
+        }
+        switch (request.condition, answer) {
+        case (.version(let version), .records): return try write(version: version, .none, &core, now)
+        case (.acquire(let session), .records):
+            try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
+                try core.get(name: ConsulSession.leaseName(of: session), timeout: timeout, now: now)
+            }
+            return nil
         case (.acquire(let id), .lease(let response)):
             guard let (session, claim) = ConsulSession.find(in: response.lease) else { throw Self.invalid(id) }
             let lock = RecordWrite.ClaimAction.lock(

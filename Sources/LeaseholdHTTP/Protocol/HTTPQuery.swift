@@ -11,7 +11,8 @@ struct HTTPQuery {
         guard let pairs = parseQuery(request.query) else {
             throw .usage("the query cannot be decoded, or has more than \(HTTPLimits.parameters) parameters")
         }
-        guard !pairs.contains(where: { $0.name == "token" || $0.name == "access_token" }) else {
+        // An empty value is no secret, and Consul accepts it.
+        guard !pairs.contains(where: { ($0.name == "token" || $0.name == "access_token") && !$0.value.isEmpty }) else {
             throw .usage(
                 "the URL contains a secret, which may already be in a log: revoke it, and send the next one in the field "
                     + "Authorization")

@@ -9,7 +9,7 @@ import pytest
 
 from harness import packages
 from harness.access import WRONG, new_credential, set_rules
-from harness.consul import Agent
+from harness.consul import Agent, blocked_read
 from harness.gateway import API, SecureCluster, paused, start_gateway, start_http
 
 KEYS_PER_SESSION = 1_000
@@ -245,6 +245,28 @@ def test_write_keeps_the_lock(agent, name, lock, query):
     assert found == (lock["Session"], lock["LockIndex"], b"new"), "a lock after a write"
 
 
+@pytest.mark.parametrize("query", ["", "&acquire={Session}", "&cas={ModifyIndex}"], ids=["plain", "acquire", "cas"])
+def test_write_that_changes_nothing_keeps_the_index_and_wakes_no_read(agent, address, name, lock, query):
+    reader = blocked_read(address, name, lock["ModifyIndex"])
+    agent.put(f"{name}?flags=7{query.format(**lock)}", value=b"one")
+    assert agent.entry(name) == lock, "the entry after an identical write"
+    agent.put(f"{name}?flags=8{query.format(**lock)}", value=b"one")
+    assert reader.receive()[0]["Flags"] == 8, "flags that the blocking read has seen first"
+
+
+def test_identical_value_needs_its_condition_and_can_take_a_lock(agent, name):
+    agent.put(name, value=b"same")
+    agent.put(f"{name}?cas={agent.entry(name)['ModifyIndex'] - 1}", False, b"same")
+    session = agent.session()
+    agent.put(f"{name}?acquire={session}", value=b"same")
+    agent.put(f"{name}?acquire={agent.session()}", False, b"same")
+    assert agent.entry(name)["Session"] == session
+
+
+def test_empty_token_in_the_url_is_ignored(agent, name):
+    agent.put(f"{name}?token=")
+
+
 def test_native_clients_cannot_acquire_or_transfer_below_consul(caller, name, lock):
     assert caller.post("acquire", 400, name="consul/free")["error"] == "name_invalid", "error of an acquire"
     (holder,) = caller.get(f"{API}lease/consul/{name}")["holders"]
@@ -316,7 +338,11 @@ def test_py_consul_locks_waits_and_releases(address, monkeypatch):
 @pytest.fixture(scope="module")
 def secure(module_stage):
     cluster = SecureCluster(module_stage)
-    set_rules(module_stage, cluster.admin, "client/app* hold consul-session/\nclient/* hold consul/app/\n")
+    set_rules(
+        module_stage,
+        cluster.admin,
+        "client/app* hold consul-session/\nclient/* hold consul/app/\nclient/web read consul/shown/\n",
+    )
     return cluster
 
 
@@ -334,6 +360,14 @@ def test_key_needs_a_right_of_its_own(secure):
     owner = agent_of(secure, "client/app-1")
     owner.ask("PUT", f"kv/web/lock?acquire={owner.session()}", status=403)
     owner.ask("GET", "kv/web/lock", status=403)
+
+
+def test_write_that_changes_nothing_needs_the_right_to_write(secure):
+    secure.admin.value(None, "rule", "add", "client/writer", "hold", "consul/shown/")
+    agent_of(secure, "client/writer").put("shown/a", value=b"same")
+    reader = agent_of(secure, "client/web")
+    for query in ("", f"?cas={reader.entry('shown/a')['ModifyIndex']}"):
+        reader.ask("PUT", f"kv/shown/a{query}", b"same", 403)
 
 
 def test_only_the_identity_that_created_a_session_can_use_it(secure):

@@ -80,6 +80,7 @@ final class ClusterStatusTests: XCTestCase {
             """)
         assertContains(cluster.table(isWide: false), "unreachable")
         let table = cluster.table(isWide: true)
+        for column in ["ID", "ADDRESS", "ROLE", "READY", "REACHES", "VERSION"] { assertContains(table, column) }
         assertContains(table, "normal")
         assertContains(table, "1/2")
         assertContains(table, "50/3000 ms")

@@ -28,10 +28,9 @@ extension ClusterStatus {
         ])
         for node in nodes {
             let condition = diagnosis.condition(of: node.id)
-            let reached = condition.map { "\($0.links.count { $0.error == nil }) of \($0.links.count)" }
             table.append([
                 "\(node.id)", Self.shortened(node.clientAddress, to: 47), roleName(of: node),
-                condition.map { $0.isReady ? "yes" : "no" } ?? "", reached ?? "",
+                readiness(condition), reach(condition),
                 Self.shortened(condition?.version ?? "", to: 14),
             ])
         }
@@ -57,14 +56,17 @@ extension ClusterStatus {
 
     private var wideTable: String {
         var table = Table([
-            .number("id"), .text("role"), .number("term"), .number("leader"), .number("last"), .number("commit"),
+            .number("id"), .text("role"), .text("ready"), .text("reaches"), .number("term"), .number("leader"),
+            .number("last"), .number("commit"),
             .number("applied"), .number("pid"), .text("client address"), .text("peer address"), .text("clock"),
             .text("version"), .text("level"), .text("timing"), .text("protection"), .text("digest"),
         ])
         for node in nodes {
             let status = node.status
+            let condition = diagnosis.condition(of: node.id)
             table.append([
-                "\(node.id)", roleName(of: node), text(status?.term), text(status?.leader),
+                "\(node.id)", roleName(of: node), readiness(condition), reach(condition), text(status?.term),
+                text(status?.leader),
                 text(status?.last), text(status?.commit), text(status?.applied), text(status?.process),
                 node.clientAddress, node.peerAddress, status?.clock.name ?? "", text(status?.version),
                 levels(status), timing(status), protection(status), status?.digest ?? "",
@@ -83,6 +85,13 @@ extension ClusterStatus {
         ]
         let tolerance = failuresTolerated.map { "; tolerates \($0 == 0 ? "no failure" : counted($0, "failure"))" }
         return sizes.compactMap(\.self).joined(separator: ", ") + (hasQuorum ? tolerance ?? "" : "; no majority")
+    }
+
+    private func readiness(_ condition: NodeCondition?) -> String { condition.map { $0.isReady ? "yes" : "no" } ?? "" }
+
+    /// To how many of the other nodes a node is connected.
+    private func reach(_ condition: NodeCondition?) -> String {
+        condition.map { "\($0.links.count { $0.error == nil }) of \($0.links.count)" } ?? ""
     }
 
     /// The level in force and, after a slash, the level that the node supports if that is higher.

@@ -34,8 +34,9 @@ enum {
     protocol_refused = 2,
 };
 
-// Since OpenSSL 3.2. Compressed certificates could not be checked before OpenSSL decodes them.
-static const uint64_t option_no_compressed_certificates = (uint64_t)1 << 33 | (uint64_t)1 << 34;
+// SSL_OP_NO_TX_CERTIFICATE_COMPRESSION and SSL_OP_NO_RX_CERTIFICATE_COMPRESSION, since OpenSSL 3.2.
+// Compressed certificates could not be checked before OpenSSL decodes them.
+static const uint64_t option_no_compressed_certificates = (uint64_t)1 << 32 | (uint64_t)1 << 33;
 
 struct leasehold_tls_context {
     SSL_CTX *raw;

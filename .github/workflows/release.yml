@@ -174,7 +174,8 @@ jobs:
           diff <(sha256sum leasehold* | sort) <(sort SHA256SUMS)
         env:
           GH_TOKEN: ${{ github.token }}
-      # skopeo, Helm and cosign read Docker's credentials. PyPI trusts the identity of this job.
+      # skopeo, Helm and cosign read Docker's credentials. PyPI and npm trust the identity of this job.
+      # For that, npm needs a runner that GitHub hosts, and version 11.5.1 or later, which the Node.js of tools.lock brings.
       - if: matrix.target == 'image' || matrix.target == 'chart'
         run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$SECRET"
         env:
@@ -183,8 +184,4 @@ jobs:
         run: git config --global credential.helper store && echo "https://x-access-token:${SECRET:?}@github.com" >~/.git-credentials
         env:
           SECRET: ${{ secrets.GO_MIRROR_TOKEN }}
-      - if: matrix.target == 'npm'
-        run: npm config set "//registry.npmjs.org/:_authToken=${SECRET:?}"
-        env:
-          SECRET: ${{ secrets.NPM_TOKEN }}
       - run: Tools/packaging/publish packages --only ${{ matrix.target }} | xargs -r -n 1 Tools/packaging/sign --reference

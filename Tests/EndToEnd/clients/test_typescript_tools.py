@@ -3,11 +3,12 @@
 import json
 import re
 import shutil
+import tarfile
 
 import pytest
 
 from harness import libraries, packages, processes
-from harness.paths import TESTS, TOP
+from harness.paths import BUILD, TESTS, TOP
 
 USER_TESTS = TESTS / "programs/typescript-tests.cjs"
 TEST_COUNT = sum(line.startswith(("test(", "testWithServer(")) for line in USER_TESTS.read_text().splitlines())
@@ -30,6 +31,22 @@ export const isMisspelled = (error: LeaseholdError) => error.code === "unreachbl
 def project(tmp_path):
     shutil.copytree(libraries.node_modules(), tmp_path / "node_modules")
     return tmp_path
+
+
+@pytest.mark.parametrize("has_types", [True, False])
+def test_npm_pack_builds_the_code_or_fails(tmp_path, has_types):
+    folder = tmp_path / "clients/typescript"
+    shutil.copytree(TOP / "Tools/clients/typescript", folder, ignore=shutil.ignore_patterns("dist", "node_modules"))
+    if has_types:
+        (folder / "node_modules").mkdir()
+        (folder / "node_modules/@types").symlink_to(BUILD / "node-types")
+    variables = libraries.tool_environment() | {"npm_config_cache": str(tmp_path / "cache")}
+    status, _, error = processes.run(["npm", "pack", "--offline"], 300, env=variables, cwd=folder)
+    archives = list(folder.glob("*.tgz"))
+    assert (status == 0, len(archives)) == (has_types, int(has_types)), error
+    for path in archives:
+        with tarfile.open(path) as archive:
+            assert {"package/dist/index.js", "package/dist/esm/index.js"} <= set(archive.getnames())
 
 
 def node(*arguments, **variables):

@@ -72,6 +72,12 @@ def test_all_files_have_one_version_and_the_owners_steps_allow_a_release(checkou
     assert tuple(check_release(checkout)) == (0, notes, "")
 
 
+def test_npm_gets_no_token_and_is_new_enough_for_trusted_publishing():
+    assert set(re.findall(r"secrets\.(\w+)", (TOP / WORKFLOW).read_text())) == {"GO_MIRROR_TOKEN"}
+    version = re.search(r"/nodejs-(\d+)\.(\d+)", (PACKAGING / "tools.lock").read_text()).groups()
+    assert tuple(map(int, version)) >= (24, 8), "an older Node.js may bring an npm before 11.5.1"
+
+
 def test_each_missing_step_prevents_a_release(checkout):
     for file, pattern, replacement, message in (
         ("LICENSE", "Terms", "", "no license"),

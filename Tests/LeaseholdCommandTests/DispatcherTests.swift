@@ -178,7 +178,7 @@ final class DispatcherTests: XCTestCase {
             let line = try XCTUnwrap(lines.last { $0.contains("leasehold \(name)") })
             let words = Self.words(line.split(separator: #/ [&>] /#).map(String.init)[0])
             // The other lines prepare or clean up the example.
-            assertAll(lines) { $0 == "kill $!" || $0.contains(#/^(\w+=\$\()?leasehold /#) }
+            assertAll(lines) { ["umask 077", "kill $!"].contains($0) || $0.contains(#/^(\w+=\$\()?leasehold /#) }
             XCTAssertEqual(words.first, "leasehold")
             guard case .run(let found, _) = try Dispatcher().parse(Array(words.dropFirst())) else {
                 XCTFail("the example asks for help")

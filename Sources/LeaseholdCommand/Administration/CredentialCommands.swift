@@ -21,7 +21,8 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            (umask 077; leasehold credential create client/worker --note "billing cron" > worker.credential)
+            umask 077
+            leasehold credential create client/worker --note "billing cron" > worker.credential
             leasehold list --credential-file worker.credential
             """,
         synonyms: ["token", "user"]

@@ -155,6 +155,11 @@ int32_t leasehold_kind(const char *path) {
     return S_ISREG(status.st_mode) ? 1 : S_ISDIR(status.st_mode) ? 2 : 3;
 }
 
+int32_t leasehold_is_pipe(const char *path) {
+    struct stat status;
+    return stat(path, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
+}
+
 int32_t leasehold_is_at(int32_t descriptor, const char *path) {
     struct stat open, found;
     // A network file system returns ESTALE for a file that another machine has deleted.

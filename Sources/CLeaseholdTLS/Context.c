@@ -25,7 +25,8 @@ enum {
     mode_auto_retry = 4,
     // The largest message with certificates, in bytes. It limits the work for a hostile chain.
     certificate_message_max = 16384,
-    certificates_max = 64,
+    // The CAs that a server names to an HTTP client. Their names must fit into one message.
+    named_authorities_max = 64,
     chain_max = 4,
     alert_handshake_failure = 40,
     verify_peer = 1,
@@ -88,13 +89,14 @@ static int add_authorities(SSL_CTX *context, const leasehold_tls_options *option
     openssl.X509_STORE_set_flags(store, 0x80000);
     int32_t index = 0, is_malformed = 0;
     size_t offset = 0;
-    for (; index < certificates_max; index += 1) {
+    for (;; index += 1) {
         leasehold_certificate *authority =
             leasehold_certificate_parse(options->authorities, options->authorities_count, &offset, &is_malformed);
         if (authority == NULL) break;
         int added = openssl.X509_STORE_add_cert(store, raw_certificate(authority));
         // Without the names of the CAs, a browser would offer its user unrelated certificates.
-        if (added == 1 && options->accepts && strcmp(options->protocol, "http/1.1") == 0) {
+        int serves_http = options->accepts && strcmp(options->protocol, "http/1.1") == 0;
+        if (added == 1 && serves_http && index < named_authorities_max) {
             added = openssl.SSL_CTX_add_client_CA(context, raw_certificate(authority));
         }
         leasehold_certificate_free(authority);

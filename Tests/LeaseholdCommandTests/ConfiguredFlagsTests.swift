@@ -77,6 +77,36 @@ final class ConfiguredFlagsTests: XCTestCase {
         }
     }
 
+    func testValueThatOnlyAShellWouldUnderstandIsRefused() {
+        let cases: [(value: String, cause: String)] = [
+            ("'/srv/a'", "quotes"), ("\"/srv/a", "quotes"), ("\u{201C}/srv/a\u{201D}", "quotes"), ("~/a", "tilde"),
+            ("$HOME/a", "variable"), ("/srv/a\u{A0}", "white space"),
+        ]
+        forEachCase(cases) { value, cause in
+            let message = assertThrows(CommandError.self) { try configured("data = \(value)") }?.message ?? ""
+            assertContains(message, "f, line 1: <\(value)>")
+            assertContains(message, cause)
+            assertContains(message, "has stored its data")
+        }
+    }
+
+    func testVariableIsNeitherUnquotedNorTrimmed() {
+        let cases = [("\"/srv/a\"", "quotes"), ("/srv/a\r", "white space"), (" /srv/a", "white space")]
+        forEachCase(cases) { value, cause in
+            let error = assertThrows(CommandError.self) {
+                try configured("", environment: ["LEASEHOLD_SERVE_DATA": value])
+            }
+            assertContains(error?.message ?? "", "LEASEHOLD_SERVE_DATA: ")
+            assertContains(error?.message ?? "", cause)
+        }
+    }
+
+    func testPathMayContainSuchCharactersInside() {
+        forEachCase(["./~a", "/srv/ana's data", "/srv/a$b"]) { path in
+            XCTAssertEqual(try configured("data = \(path)").words, ["--data=\(path)"])
+        }
+    }
+
     func testUsageErrorSaysWhereItsFlagsWereSet() throws {
         let found = try configured("data = d\ncluster = c", environment: ["LEASEHOLD_SERVE_LISTEN_PEER": "p"])
         let error = found.addingOrigins(to: CommandError(.usage, "--cluster and --listen-peer: see --data-file"))

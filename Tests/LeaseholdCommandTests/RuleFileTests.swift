@@ -46,11 +46,28 @@ final class RuleFileTests: XCTestCase {
             ("client/a", "line 1: a rule needs"),
             ("# x\nclient/a write x", "line 2: a right is read, hold, manage or backup"),
             ("client/*a hold", "* only at their end"), ("worker hold jobs/", "did you mean client/worker?"),
+            ("client/a hold jobs/   # billing", "line 1: a comment needs a line of its own"),
+            ("client/a hold jobs/\t# billing", "a comment needs"), ("client/a hold # all", "a comment needs"),
+            ("client/a backup # nightly", "a comment needs"), ("client/a hold \"jobs/\"", "quotes"),
+            ("'client/a' hold", "quotes"), ("client/a hold jobs/\u{A0}", "no spaces"),
             (String(repeating: "client/a hold\n", count: 65), "64 of them may match"),
         ]
         forEachCase(cases) { text, words in
             let error = assertThrows(CommandError.self) { try RuleFile(text, path: "rules") }
             XCTAssertEqual(error?.message.contains(words), true, "\(String(describing: error))")
+        }
+    }
+
+    func testFileWithoutRulesIsExpectedOnlyAsTheListOfNoRules() throws {
+        let none = ClusterRights()
+        var some = ClusterRights()
+        _ = some.setRules([RightsRule(identity: "client/a", right: .hold, prefix: "a#b")], version: 1)
+        let cases: [(text: String, current: ClusterRights, isUnexpected: Bool)] = [
+            ("", some, true), ("", none, true), ("# nothing\n", some, true), ("# version 1 of the rules", some, true),
+            (none.text, none, false), (some.text, some, false),
+        ]
+        forEachCase(cases) { text, current, isUnexpected in
+            XCTAssertEqual(try RuleFile(text, path: "rules").isUnexpectedlyEmpty(replacing: current), isUnexpected)
         }
     }
 

@@ -29,7 +29,7 @@ final class FileTests: XCTestCase {
     func testFilledFileContainsZeros() throws {
         let path = "\(directory.path)/segment"
         try File(path, .create).fillWithZeros(0..<(1 << 20) + 17)
-        let bytes = try FileSystem.readAll(path)
+        let bytes = try FileSystem.readAll(path, maxBytes: 16 << 20)
         XCTAssertEqual(bytes.count, (1 << 20) + 17)
         assertAll(bytes) { $0 == 0 }
         let error = assertThrows(SystemError.self) { _ = try File(path, .create) }
@@ -58,7 +58,7 @@ final class FileTests: XCTestCase {
         try FileSystem.writeAll([1], to: old)
         try FileSystem.writeAll([2], to: new)
         let error = assertThrows(SystemError.self) { try FileSystem.renameWithoutReplacing(old, to: new) }
-        XCTAssertEqual(error, SystemError(call: .rename, code: .fileExists))
+        XCTAssertEqual(error, SystemError(call: .rename, code: .fileExists, path: new))
         XCTAssertEqual(try FileSystem.readAll(old), [1])
         XCTAssertEqual(try FileSystem.readAll(new), [2])
         try FileSystem.remove(new)
@@ -67,10 +67,41 @@ final class FileTests: XCTestCase {
         XCTAssertEqual(try FileSystem.readAll(new), [1])
     }
 
-    func testErrorsContainTheCallAndTheReason() throws {
-        let error = assertThrows(SystemError.self) { _ = try FileSystem.readAll("\(directory.path)/none") }
-        XCTAssertEqual(error, SystemError(call: .open, code: .notFound))
+    func testErrorsContainTheCallTheReasonAndThePath() throws {
+        let path = "\(directory.path)/none"
+        let error = assertThrows(SystemError.self) { _ = try File(path, .read) }
+        XCTAssertEqual(error, SystemError(call: .open, code: .notFound, path: path))
         XCTAssertEqual(error?.description, "open: No such file or directory")
+        XCTAssertEqual(error?.descriptionWithPath, "\(path): open: No such file or directory")
+    }
+
+    func testFileIsReadUpToItsLimit() throws {
+        let path = "\(directory.path)/a"
+        let bytes = (0..<128 << 10).map { UInt8($0 % 251) }
+        try FileSystem.writeAll(bytes, to: path)
+        XCTAssertEqual(try FileSystem.readAll(path, maxBytes: 128 << 10), bytes)
+        try FileSystem.writeAll(bytes + [0], to: path)
+        for path in [path, "/dev/zero"] {
+            let error = assertThrows(FileReadError.self) { _ = try FileSystem.readAll(path, maxBytes: 128 << 10) }
+            XCTAssertEqual(error?.description, "it exceeds the limit of 128 KiB")
+        }
+    }
+
+    func testPipeIsReadOnceButNotRepeatedly() throws {
+        let path = "\(directory.path)/pipe"
+        XCTAssertEqual(mkfifo(path, 0o600), 0)
+        for path in [path, "-"] {
+            let error = assertThrows(FileReadError.self) { _ = try FileSystem.readAll(path, .repeatedly) }
+            XCTAssertEqual(error, .notRepeatable)
+        }
+        // More than a pipe holds.
+        let bytes = (0..<200_000).map { UInt8($0 % 251) }
+        Thread.detachNewThread {
+            let descriptor = open(path, O_WRONLY)
+            try? StandardStream(descriptor: descriptor).writeAll(bytes)
+            close(descriptor)
+        }
+        XCTAssertEqual(try FileSystem.readAll(path, .once), bytes)
     }
 
     func testDirectoryHasOneOwner() throws {

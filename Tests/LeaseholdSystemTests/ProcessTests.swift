@@ -40,7 +40,9 @@ final class ProcessTests: XCTestCase {
         let error = assertThrows(SystemError.self) {
             _ = try ChildProcess.spawn(executable: "/nonexistent", .init(arguments: ["x"]))
         }
-        XCTAssertEqual(error, SystemError(call: .spawn, code: .notFound))
+        XCTAssertEqual(error?.call, .spawn)
+        XCTAssertEqual(error?.code, .notFound)
+        XCTAssertNotNil(error?.path)
     }
 
     func testChildDiesWithTheThreadThatStartedIt() throws {

@@ -51,6 +51,8 @@ final class DispatcherTests: XCTestCase {
             ("fleet --seeds 5..1", "--seeds 5..1 is reversed; use 1..5"),
             ("fleet --seeds 1..2 --jobs 0", "--jobs takes a whole number from 1 to 256, not '0'"),
             ("replay /nowhere/at/all", "cannot read /nowhere/at/all: No such file or directory"),
+            ("scenario /dev/zero", "cannot read /dev/zero: it exceeds the limit of 1 MiB"),
+            ("replay /dev/zero", "cannot read /dev/zero: it exceeds the limit of 64 MiB"),
             ("check /", "cannot read /: Is a directory"),
             ("history 1 -o /nowhere/at/all", "cannot write /nowhere/at/all: No such file or directory"),
             (

@@ -40,9 +40,9 @@ extension Subcommand {
         examples: ["simulate history 42 -o /tmp/42.jsonl && simulate check /tmp/42.jsonl"]
     ) { arguments throws(CommandError) in
         let path = arguments.positionals[0]
-        let data = try TextFile.read(path)
+        let bytes = try TextFile.read(path, maxBytes: 1 << 30)
         let history: History
-        do throws(HistoryError) { history = try History(lines: Array(data)) } catch {
+        do throws(HistoryError) { history = try History(lines: bytes) } catch {
             throw CommandError("\(path) is not a valid history: \(error)")
         }
         guard !history.operations.isEmpty else {

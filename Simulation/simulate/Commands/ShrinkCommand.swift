@@ -32,22 +32,35 @@ extension Subcommand {
 
 extension Job {
     /// Creates a job for a replay file.
-    init(file path: String) throws(CommandError) {
-        self.init(plan: try ReplayFile.read(path))
+    init(file path: String) throws(CommandError) { self.init(plan: try ReplayFile.read(path), from: path) }
+
+    /// Creates a job for the plan in a replay file.
+    init(plan: Plan, from path: String) {
+        self.init(plan: plan)
         replayCommand = "simulate replay \(shellQuoted(path))"
     }
 
     /// Creates a job for a replay file or a seed.
     init(fileOrSeed arguments: Arguments) throws(CommandError) {
         let word = arguments.positionals[0]
-        guard !word.drop(while: { $0 == "-" }).allSatisfy({ ("0"..."9").contains($0) }) else {
+        guard !Self.isSeed(word) else {
             try self.init(arguments)
             return
         }
+        try Self.refuseFlagsOfSeeds(arguments)
+        try self.init(file: word)
+    }
+
+    /// Whether a word is meant as a seed, although it may be out of range. `-` is standard input.
+    static func isSeed(_ word: String) -> Bool {
+        word != "-" && word.drop(while: { $0 == "-" }).allSatisfy { ("0"..."9").contains($0) }
+    }
+
+    /// Throws if flags contradict a replay file.
+    static func refuseFlagsOfSeeds(_ arguments: Arguments) throws(CommandError) {
         for flag in ["profile", "time"] where arguments.text(flag) != nil {
             throw CommandError("--\(flag) needs a seed; a replay file contains this value")
         }
-        try self.init(file: word)
     }
 }
 

@@ -1,20 +1,14 @@
 import CommandLineToolkit
 import Foundation
+import LeaseholdSystem
 
 /// File access with error messages that include the system's reason.
 enum TextFile {
-    /// Reads a file.
-    static func read(_ path: String) throws(CommandError) -> Data {
-        let descriptor = try open(path, O_RDONLY, "read")
-        defer { close(descriptor) }
-        var data = Data()
-        var buffer = [UInt8](repeating: 0, count: 1 << 16)
-        while true {
-            let count = Foundation.read(descriptor, &buffer, buffer.count)
-            if count < 0, errno == EINTR { continue }
-            guard count >= 0 else { throw failure("read", path) }
-            if count == 0 { return data }
-            data.append(contentsOf: buffer[..<count])
+    /// Reads a file, a pipe, or standard input for `-`.
+    static func read(_ path: String, maxBytes: Int) throws(CommandError) -> [UInt8] {
+        do throws(FileReadError) { return try FileSystem.readAll(path, maxBytes: maxBytes, .once) } catch {
+            guard case .failed(let reason) = error else { throw CommandError("cannot read \(path): \(error)") }
+            throw failure("read", path, reason.code.rawValue)
         }
     }
 

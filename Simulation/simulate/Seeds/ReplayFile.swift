@@ -4,9 +4,12 @@ package import Simulator
 
 /// A plan as a JSON file.
 package enum ReplayFile {
+    /// The maximum size of a file.
+    static let maxBytes = 64 << 20
+
     /// Reads a plan.
     package static func read(_ path: String) throws(CommandError) -> Plan {
-        try decode(try TextFile.read(path), name: path)
+        try decode(Data(try TextFile.read(path, maxBytes: maxBytes)), name: path)
     }
 
     /// The format number. Nil if this is no replay file.

@@ -8,9 +8,17 @@ struct ScenarioFile {
     private let path: String
     private var scenario: Scenario
 
+    private static let maxBytes = 1 << 20
+
     init(path: String) throws(CommandError) {
+        try self.init(try TextFile.read(path, maxBytes: Self.maxBytes), path: path)
+    }
+
+    fileprivate init(_ bytes: [UInt8], path: String) throws(CommandError) {
+        guard bytes.count <= Self.maxBytes else {
+            throw CommandError("\(path) is no replay file, and exceeds the limit of 1 MiB for a scenario")
+        }
         self.path = path
-        let bytes = Array(try TextFile.read(path))
         let json: JSON
         do throws(JSON.SyntaxError) { json = try JSON(parsing: bytes[...]) } catch {
             let line = 1 + bytes.prefix(error.offset).count { $0 == UInt8(ascii: "\n") }
@@ -37,14 +45,26 @@ extension Job {
     /// Creates the job for a scenario, a replay file or a seed. Only a replay file has a format number.
     init(anyRun arguments: Arguments) throws(CommandError) {
         let word = arguments.positionals[0]
-        guard UInt64(word) == nil, let data = try? TextFile.read(word), ReplayFile.format(of: data) == nil else {
+        // A pipe can be read only once.
+        let bytes: [UInt8]?
+        do { bytes = Self.isSeed(word) ? nil : try TextFile.read(word, maxBytes: ReplayFile.maxBytes) } catch {
+            // These flags suggest that the word is a mistyped seed.
+            try Self.refuseFlagsOfSeeds(arguments)
+            throw error
+        }
+        guard let bytes, ReplayFile.format(of: Data(bytes)) == nil else {
             guard arguments.text("seed") == nil else { throw CommandError("--seed needs the file of a scenario") }
-            try self.init(fileOrSeed: arguments)
+            if let bytes {
+                try Self.refuseFlagsOfSeeds(arguments)
+                self.init(plan: try ReplayFile.decode(Data(bytes), name: word), from: word)
+            } else {
+                try self.init(arguments)
+            }
             return
         }
         for flag in ["profile", "time"] where arguments.text(flag) != nil {
             throw CommandError("--\(flag) does not apply to a scenario")
         }
-        self = try ScenarioFile(path: word).job(seed: try simulate.seed(arguments.text("seed") ?? "1"))
+        self = try ScenarioFile(bytes, path: word).job(seed: try simulate.seed(arguments.text("seed") ?? "1"))
     }
 }

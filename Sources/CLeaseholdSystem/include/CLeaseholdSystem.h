@@ -172,6 +172,8 @@ enum {
     leasehold_open_directory = 32,
 };
 int32_t leasehold_open(const char *path, int32_t flags, uint32_t mode);
+// Returns 1 if the path leads to a pipe or a socket, else 0.
+int32_t leasehold_is_pipe(const char *path);
 // Creates an empty file without a name.
 int32_t leasehold_open_anonymous(void);
 long leasehold_read_at(int32_t descriptor, void *buffer, size_t count, int64_t offset);

@@ -61,8 +61,8 @@ extension LeaseError {
         case .malformed: "the cluster could not decode the request"
         case .settingInvalid: "the setting is out of range or conflicts with another one"
         case .overloaded:
-            "a limit of the cluster is reached, such as the claims of one lease or the number of quotas; see leasehold "
-                + "settings list, or try again later"
+            "a limit of the cluster is reached, such as the \(Limits.quotas) quotas, or the claims of one lease; for the "
+                + "latter, see leasehold settings list, or try again later"
         case .quarantined(let remaining):
             "the cluster was restored from a backup and grants no leases for another \(formatRemaining(remaining)), "
                 + "because clients of the old cluster may still hold some"

@@ -50,6 +50,9 @@ public struct LeaseAdministrator: Sendable {
         guard grace == .zero || !immediately else {
             throw LeaseholdError.refused(.argumentInvalid("give either a grace period or 'immediately', not both"))
         }
+        for (what, text) in [("name of an administrator", name), ("note", note)] where !ForcedEnd.isValidText(text) {
+            throw LeaseholdError.refused(.argumentInvalid("the \(what) can have \(ForcedEnd.textRule)"))
+        }
         let mode: ForcedEndMode = immediately ? .now : .afterGrace(Nanoseconds(grace))
         // An empty name would match the claim of any lease.
         guard !lease.isEmpty else { throw LeaseholdError.refused(.nameInvalid) }

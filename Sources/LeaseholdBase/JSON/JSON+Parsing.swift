@@ -40,6 +40,8 @@ private struct Parser: ~Escapable {
     init(_ bytes: RawSpan) { self.bytes = bytes }
 
     mutating func parse() throws(JSON.SyntaxError) -> JSON {
+        // RFC 8259, section 8.1, allows a parser to ignore a byte order mark.
+        if peek() == 0xEF, bytes.hasPrefix(text: "\u{FEFF}") { position = 3 }
         let value = try parseValue(depth: 0)
         guard next == nil else { throw error("unexpected text after the value") }
         return value

@@ -127,6 +127,9 @@ extension String {
         withBytes { $0.allSatisfy { byte in byte.isAlphanumeric || others.utf8.contains(byte) } }
     }
 
+    /// A host name as it is compared: in lower case, and without the last dot of a fully qualified name.
+    package var canonicalHostName: String { (removingSuffix(".") ?? self).asciiLowercased }
+
     /// The lines of a file, without a byte order mark. A line ends with LF, CR LF or CR.
     package var fileLines: [String] {
         (removingPrefix("\u{FEFF}") ?? self).split(at: "\n", omittingEmptySubsequences: false).flatMap { line in

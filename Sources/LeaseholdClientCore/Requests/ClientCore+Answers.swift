@@ -251,8 +251,10 @@ extension ClientCore {
         }
         // One retry is enough if an entry has merely used its token for another grant. A second refusal means that the table
         // of requests is full, and a caller with its own ID then decides for itself.
-        var isFinal =
-            requests[request].message.callerID != nil && requests[request].attempts.lastRefusal?.code == .overloaded
+        // A fixed limit stays reached until an administrator acts.
+        let mayGiveUp =
+            requests[request].message.callerID != nil || requests[request].message.command?.hasFixedLimit == true
+        var isFinal = mayGiveUp && requests[request].attempts.lastRefusal?.code == .overloaded
         #if PLANTED_BUGS
         if planted(.fullKeyTableRetried) { isFinal = false }
         #endif
@@ -271,5 +273,16 @@ extension ClientCore {
         // Another gateway may have sent an attempt for the same caller.
         if requests[request].message.isNumberedByCaller { return false }
         return requests[request].isWithoutEffect && !requests[request].message.isRenumbered
+    }
+}
+
+extension Command.Operation {
+    /// Whether the command can exceed the number of quotas or of blocked identities.
+    fileprivate var hasFixedLimit: Bool {
+        switch self {
+        case .quota(let quota): quota.maxClaims != nil
+        case .changeRights(.block): true
+        default: false
+        }
     }
 }

@@ -71,13 +71,11 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     // The client fills in its identity, if it has one.
     let process = DialCertificates.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : ""
     let by = arguments.text("by") ?? process
-    guard (1...Limits.holderBytes).contains(by.utf8.count) || arguments.text("by") == nil else {
-        throw CommandError(.usage, "--by needs 1 to \(Limits.holderBytes) bytes")
+    guard arguments.text("by") != "" else { throw CommandError(.usage, "--by must not be empty") }
+    for flag in ["by", "note"] where !ForcedEnd.isValidText(arguments.text(flag) ?? "") {
+        throw CommandError(.usage, "--\(flag) takes \(ForcedEnd.textRule)")
     }
     let note = arguments.text("note") ?? ""
-    guard note.utf8.count <= Limits.noteBytes else {
-        throw CommandError(.usage, "--note can have at most \(Limits.noteBytes) bytes")
-    }
     guard !isBulk else {
         var revocation = try BulkRevocation(arguments, mode: end, by: by, note: note)
         return try revocation.run()

@@ -40,11 +40,19 @@ extension Subcommand {
         let words = arguments.positionals
         let quota = Quota(prefix: words[0], maxClaims: try parseQuotaLimit(words[1]))
         var session = try ClientSession(arguments)
-        let before = try session.readSettings().quotas.first { $0.quota.prefix == quota.prefix }?.quota.maxClaims
-        let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.submit(.quota(quota), now: now)
+        let quotas = try session.readSettings().quotas
+        let before = quotas.first { $0.quota.prefix == quota.prefix }?.quota.maxClaims
+        do throws(CommandError) {
+            let answer = try session.perform { (core, now) throws(SubmissionError) in
+                try core.submit(.quota(quota), now: now)
+            }
+            guard case .outcome(.quotaChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
+        } catch {
+            guard error.code == .overloaded, before == nil, quotas.count >= Limits.quotas else { throw error }
+            throw CommandError(
+                .overloaded,
+                "there are already \(Limits.quotas) quotas: remove one with leasehold quota set PREFIX unlimited")
         }
-        guard case .outcome(.quotaChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
         if before == quota.maxClaims {
             let state = before == nil ? "had no quota; see leasehold quota list" : "already had that quota"
             arguments.output.warnOfNoChange("'\(quota.prefix)' \(state)")

@@ -13,17 +13,20 @@ extension Subcommand {
         summary: "Add a rule that gives a right to a client.",
         details: """
             With TLS, a client has no rights until a rule gives them. The rights read, hold and manage apply to the leases
-            whose names begin with PREFIX, or to all. The right backup allows leasehold backup save. An identity may end
-            with *. If the rule exists, nothing changes. To remove a rule, use leasehold rule set.
+            whose names begin with PREFIX, or to all if you leave it out. The right backup allows leasehold backup save.
+            An identity may end with *. If the rule exists, nothing changes. To remove a rule, use leasehold rule set.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rule add client/worker hold jobs/"
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals
+        guard words.count < 3 || !words[2].isEmpty else {
+            throw CommandError(.usage, "PREFIX is empty; is a variable unset? For a right to all leases, leave it out")
+        }
         let rule = try parseRule(identity: words[0], right: words[1], prefix: words.count > 2 ? words[2] : "")
         var session = try ClientSession(arguments)
         let (rules, version) = try session.add(rule, warningTo: arguments.output)
-        arguments.output.warnIfPattern(prefix: rule.prefix)
+        warnOfUnusualPrefix(rule.prefix, to: arguments.output)
         try report(rules, version: version, to: arguments.output)
         return 0
     }
@@ -50,25 +53,29 @@ extension Subcommand {
         name: "rule set",
         parameters: [.required("FILE")],
         flags: [
-            .boolean("force", "also if live holders lose their leases, which then end at their deadlines")
+            .boolean("force", "even if the file has no rules, or live holders lose their leases at their deadlines")
         ] + Flag.client,
         summary: "Replace the rules that give rights to leases.",
         details: """
             Each line of the file has an identity, a right (read, hold, manage or backup) and the beginning of the lease names.
-            An identity may end with *. Without the third column, a rule applies to all leases. Only administrators can
-            change rules.
+            An identity may end with *. Without the third column, a rule applies to all leases. A comment begins with #
+            and needs a line of its own. If FILE is -, the command reads standard input. Only administrators can change rules.
 
             Begin with the output of leasehold rule list. If the rules have changed since, the command refuses the file. A
             file without the line that names the version replaces the rules of any version. The command also refuses
-            rules under which current holders would lose their leases, and lists those holders. --force applies such
-            rules anyway.
+            rules under which current holders would lose their leases, and lists those holders. It refuses a file without
+            rules too. --force applies such files anyway.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rule set rules"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let path = arguments.positionals[0]
+        let source = arguments.positionals[0]
+        let path = source == "-" ? "standard input" : source
         let bytes: [UInt8]
-        do { bytes = try FileSystem.readAll(path) } catch { throw CommandError(.ioError, "\(path): \(error)") }
+        do throws(FileReadError) { bytes = try FileSystem.readAll(source, maxBytes: RuleFile.maxBytes, .once) } catch {
+            if case .tooLarge = error { throw CommandError(.usage, "\(path): \(error)") }
+            throw CommandError(.ioError, "\(path): \(error)")
+        }
         guard let text = String(validating: bytes, as: UTF8.self) else {
             throw CommandError(.usage, "\(path) is not valid UTF-8; save it with that encoding")
         }
@@ -82,15 +89,29 @@ extension Subcommand {
                     + "\(current.version); run leasehold rule list, and make your changes to its output",
                 details: [("version", .decimalString(current.version))])
         }
-        if !arguments.has("force") { try session.requireNoLosses(from: current, to: file.rules) }
+        if !arguments.has("force") {
+            guard !file.isUnexpectedlyEmpty(replacing: current) else {
+                throw CommandError(
+                    .forceRequired,
+                    "nothing was done: \(path) contains no rules, so all clients would lose their rights; if you want "
+                        + "that, use --force")
+            }
+            try session.requireNoLosses(from: current, to: file.rules)
+        }
         let version = try session.changeRights(.setRules(file.rules, replacing: current.version))
         // Even an empty file ends the access without TLS.
         if file.rules == current.rules, !current.areOpenWithoutTLS {
             arguments.output.warnOfNoChange("the cluster already had these rules")
         }
-        for rule in file.rules { arguments.output.warnIfPattern(prefix: rule.prefix) }
+        for rule in file.rules { warnOfUnusualPrefix(rule.prefix, to: arguments.output) }
         try report(file.rules, version: version, to: arguments.output)
         return 0
+    }
+
+    private static func warnOfUnusualPrefix(_ prefix: String, to output: Output) {
+        output.warnIfPattern(prefix: prefix)
+        guard prefix.contains(" ") else { return }
+        output.warn("'\(prefix)' is one prefix that contains a space; several prefixes need one rule each")
     }
 
     private static func report(_ rules: [RightsRule], version: UInt64, to output: Output) throws(CommandError) {
@@ -142,7 +163,13 @@ extension Subcommand {
         let identity = try parseIdentity(arguments.positionals[0])
         var session = try ClientSession(arguments)
         let before = try session.readRights()
-        try session.changeRights(.block(identity))
+        do throws(CommandError) { try session.changeRights(.block(identity)) } catch {
+            guard error.code == .overloaded, before.blocked.count >= Limits.blockedIdentities else { throw error }
+            throw CommandError(
+                .overloaded,
+                "there are already \(Limits.blockedIdentities) blocked identities: remove one with leasehold rule unblock"
+            )
+        }
         if before.hasBlocked(identity) {
             arguments.output.warnOfNoChange("\(identity) was already blocked")
         } else if !before.givesAnyRight(to: Array(identity.utf8)) {

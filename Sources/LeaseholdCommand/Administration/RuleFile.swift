@@ -37,6 +37,13 @@ func rejectPattern(_ identity: String) throws(CommandError) {
 /// Parses a rule that a file can contain.
 package func parseRule(identity: String, right: String, prefix: String) throws(CommandError) -> RightsRule {
     let rule = RightsRule(identity: identity, right: try parseRight(right), prefix: prefix)
+    // Otherwise the comment would be a part of the prefix, and the rule would match no lease.
+    guard !prefix.hasPrefix("#"), !prefix.contains(" #"), !prefix.contains("\t#") else {
+        throw CommandError(.usage, "a comment needs a line of its own, and no word of a prefix can begin with #")
+    }
+    guard !TypedValue.hasQuotes(identity), !TypedValue.hasQuotes(prefix) else {
+        throw CommandError(.usage, "quotes would be part of the identity or the prefix; remove them")
+    }
     guard rule.right != .backup || prefix.isEmpty else {
         throw CommandError(.usage, "a backup contains all leases, so its rule takes no prefix")
     }
@@ -47,7 +54,7 @@ package func parseRule(identity: String, right: String, prefix: String) throws(C
         throw CommandError(.usage, "no client is called '\(identity)'; did you mean client/\(identity)?")
     }
     // Such a rule would change on its way through rule list and rule set.
-    guard !identity.utf8.contains(UInt8(ascii: " ")), !prefix.hasPrefix(" "), !prefix.hasSuffix(" ") else {
+    guard !identity.contains(" "), !TypedValue.hasStraySpace(identity), !TypedValue.hasStraySpace(prefix) else {
         throw CommandError(.usage, "a rule can have no spaces in its identity, or around its prefix")
     }
     return rule
@@ -65,6 +72,9 @@ func requireWithinLimits(_ rules: [RightsRule], context: String) throws(CommandE
 
 /// A file of rules.
 package struct RuleFile: Hashable, Sendable {
+    /// The maximum size of a file. The longest output of `rule list` has about a third of that.
+    static let maxBytes = 1 << 20
+
     /// The rules, in their order.
     package let rules: [RightsRule]
     /// The version of the rules that the file was made from. Nil if the file does not name it.
@@ -95,6 +105,13 @@ package struct RuleFile: Hashable, Sendable {
         }
         try requireWithinLimits(rules, context: path)
         self.rules = rules
+    }
+
+    /// Whether the file needs `--force` because it has no rules. A command that fails in a pipe leaves such a file. The
+    /// output of `rule list` for a cluster without rules is an exception.
+    package func isUnexpectedlyEmpty(replacing current: ClusterRights) -> Bool {
+        let isListOfNoRules = version != nil && current.rules.isEmpty
+        return rules.isEmpty && !isListOfNoRules
     }
 
     /// The first two words of a line, and the rest without the blanks around it.

@@ -104,8 +104,9 @@ package struct AuthorityFolder: Sendable {
         do throws(TLSError) {
             try TLSLibrary.load()
             let all = try Certificate.parse(authorities, path: "\(path)/\(CertificateFolder.authoritiesName)")
-            // No certificate outlives the CA. If the key does not belong to any, the next call reports that.
-            let end = all[Certificate.index(ofKey: authority.key, in: authorities) ?? 0].validUntil
+            guard let index = Certificate.index(ofKey: authority.key, in: authorities) else { throw unusableKey }
+            // No certificate outlives the CA.
+            let end = all[index].validUntil
             guard end - SystemClocks.wall >= .seconds(1) else {
                 throw .invalidFile(
                     path: "\(path)/\(CertificateFolder.authoritiesName)",
@@ -207,7 +208,7 @@ package struct AuthorityFolder: Sendable {
             let index = Certificate.index(
                 ofKey: try read(Self.keyName), in: try read(CertificateFolder.authoritiesName)),
             certificates.indices.contains(index)
-        else { throw CommandError(.certificateInvalid, "\(path)/ca.key belongs to no certificate in ca.crt") }
+        else { throw CommandError(unusableKey) }
         try setAuthorities(certificates[index])
     }
 
@@ -231,10 +232,14 @@ package struct AuthorityFolder: Sendable {
 
     // MARK: Files
 
+    private var unusableKey: TLSError {
+        .invalidFile(
+            path: "\(path)/\(Self.keyName)",
+            reason: "it is encrypted, or is not the key of a certificate in ca.crt; openssl pkey removes a passphrase")
+    }
+
     private func read(_ name: String) throws(CommandError) -> [UInt8] {
-        do throws(SystemError) { return try FileSystem.readAll("\(path)/\(name)") } catch {
-            throw CommandError(.certificateInvalid, "\(path)/\(name) cannot be read: \(error)")
-        }
+        do throws(TLSError) { return try CertificateFolder.read("\(path)/\(name)") } catch { throw CommandError(error) }
     }
 
     private func write(_ bytes: [UInt8], to name: String) throws(CommandError) {

@@ -229,7 +229,7 @@ extension Subcommand {
 extension Arguments {
     /// The nodes in `--nodes`, at least one. Nodes on the same host share an identity.
     fileprivate func nodes() throws(CommandError) -> [CertificateIdentity] {
-        let names = try required("nodes").split(at: ",", omittingEmptySubsequences: false)
+        let names = splitHostList(try required("nodes"))
         var nodes: [CertificateIdentity] = []
         for name in names {
             let node = try CertificateIdentity(node: name)
@@ -256,7 +256,7 @@ extension Arguments {
     /// The hosts in `--host`, each with the identity that it is limited to.
     fileprivate func hosts() throws(CommandError) -> [(owner: String?, host: String)] {
         var hosts: [(owner: String?, host: String)] = []
-        for item in (text("host") ?? "").split(at: ",", omittingEmptySubsequences: text("host") == nil) {
+        for item in text("host").map(splitHostList) ?? [] {
             let parts = item.split(at: "=", maxSplits: 1)
             var owner = parts.count == 2 ? parts[0] : nil
             if let node = owner, !node.contains("/") {

@@ -35,6 +35,8 @@ package struct ConfiguredFlags: Sendable {
         let flags = flags.filter { $0.name != Flag.config.name && $0.name != Flag.check.name }
         var inFile: [Setting] = []
         if let path = given.text(Flag.config.name) ?? setting(of: .config)?.value {
+            // The dispatcher has checked the command line, so only the variable can fail here.
+            try TypedValue.check(path, of: .config, origin: Flag.config.variable)
             inFile = try Self.parse(try readFile(path), path: path, flags)
         }
         for flag in flags where given.text(flag.name) == nil && !given.has(flag.name) {
@@ -44,6 +46,7 @@ package struct ConfiguredFlags: Sendable {
         for setting in settings where setting.value.unicodeScalars.contains("\u{FFFD}") {
             throw CommandError(.usage, "\(setting.origin): '\(setting.value)' is not valid UTF-8")
         }
+        for setting in settings { try TypedValue.check(setting.value, of: setting.flag, origin: setting.origin) }
         for setting in settings where setting.flag.placeholder == nil && !["true", "false"].contains(setting.value) {
             throw CommandError(
                 .usage, "\(setting.origin): \(setting.flag.name) takes true or false, not '\(setting.value)'")
@@ -112,10 +115,12 @@ extension ConfiguredFlags {
         }
         // These commands read the settings of a declared node.
         let readsNode = [Subcommand.backupRestore.name, Subcommand.initialize.name].contains(command.name)
+        // Only a node watches its file.
+        let frequency: FileSystem.ReadFrequency = command.name == Subcommand.serve.name ? .repeatedly : .once
         try self.init(
             readsNode ? Subcommand.serve.flags : command.flags, given: given,
             environment: { command.isServerSide ? CurrentProcess.environment($0) : nil },
-            readFile: Self.text(at:))
+            readFile: { (path) throws(CommandError) in try Self.text(at: path, frequency) })
         guard readsNode else { return }
         let shared = [Flag.nodes.name, Flag.nodeName.name, "data", "tls"]
         let accepted = command.flags.map(\.name).filter { shared.contains($0) }
@@ -128,7 +133,7 @@ extension ConfiguredFlags {
         try self.init([.config, .nodes, .tls], given: given, environment: { _ in nil }) {
             (path) throws(CommandError) in
             let names = [Flag.nodes.name, Flag.tls.name]
-            return try Self.text(at: path).fileLines.map {
+            return try Self.text(at: path, .once).fileLines.map {
                 names.contains(Self.trimmed($0.prefix(before: "="))) ? $0 : ""
             }
             .joined(separator: "\n")
@@ -142,18 +147,17 @@ extension ConfiguredFlags {
         }
     }
 
-    static func text(at path: String) throws(CommandError) -> String {
-        var bytes: [UInt8] = []
-        do throws(SystemError) {
-            try FileWatchdog.watch(.configuration, at: path) { () throws(SystemError) in
-                _ = try File(path, .read).read(at: 0, count: maxFileBytes + 1, appendingTo: &bytes)
+    static func text(at path: String, _ frequency: FileSystem.ReadFrequency) throws(CommandError) -> String {
+        let bytes: [UInt8]
+        do throws(FileReadError) {
+            bytes = try FileWatchdog.watch(.configuration, at: path) { () throws(FileReadError) in
+                try FileSystem.readAll(path, maxBytes: maxFileBytes, frequency)
             }
         } catch {
             throw CommandError(.usage, "cannot read the configuration file \(path): \(error)")
         }
-        guard bytes.count <= maxFileBytes, !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self)
-        else {
-            throw CommandError(.usage, "the configuration file \(path) must be UTF-8 text of at most 64 KiB")
+        guard !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) else {
+            throw CommandError(.usage, "the configuration file \(path) must be UTF-8 text")
         }
         return text
     }

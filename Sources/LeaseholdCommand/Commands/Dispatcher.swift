@@ -28,6 +28,7 @@ package struct Dispatcher: Sendable {
                 try output.write(text)
                 return 0
             case .run(let command, let given):
+                try command.refuseMistypedPaths(given: given)
                 try command.refuseMistypedVariables(given: given)
                 if command.isServerSide { Self.dropClientVariables() }
                 try Self.startWatchdog(for: command)
@@ -49,7 +50,7 @@ package struct Dispatcher: Sendable {
     /// A server shares code with clients, and may be started in the shell of one.
     private static func dropClientVariables() {
         for variable in ClientVariable.allCases { CurrentProcess.setEnvironment(variable.rawValue, "") }
-        guard let directory = CurrentProcess.environment("LEASEHOLD_SERVE_OPENSSL") else { return }
+        guard let directory = CurrentProcess.environment(Subcommand.serverOpenSSLVariable) else { return }
         CurrentProcess.setEnvironment(ClientVariable.openSSL.rawValue, directory)
     }
 

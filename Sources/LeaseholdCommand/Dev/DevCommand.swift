@@ -40,6 +40,8 @@ extension Subcommand {
         let parent = CurrentProcess.parentID
         let size = try arguments.positionals.first.map(DevClusterLayout.parseSize)
         let listenHost = try DevClusterLayout.parseListenHost(arguments.text("listen"))
+        // The nodes would report a mistake only in their logs.
+        _ = try httpHosts(arguments, [])
         let isTemporary = arguments.has("temporary")
         let directory = try DevClusterLayout.directory(
             isTemporary
@@ -214,8 +216,14 @@ extension DevClusterLayout {
 
     private static func existing(in directory: String) throws(SystemError) -> DevClusterLayout? {
         guard try FileSystem.kind(of: recordPath(directory)) == .file else { return nil }
-        let text = String(decoding: try FileSystem.readAll(recordPath(directory)), as: UTF8.self)
-        return parseRecord(text, directory: directory)
+        do throws(FileReadError) {
+            let text = String(decoding: try FileSystem.readAll(recordPath(directory)), as: UTF8.self)
+            return parseRecord(text, directory: directory)
+        } catch {
+            // A larger file is no record, like any other that cannot be parsed.
+            guard case .failed(let failure) = error else { return nil }
+            throw failure
+        }
     }
 
     private static func confirm(_ found: DevClusterLayout, _ nodes: Int?, _ basePort: Int?) throws(CommandError)

@@ -82,7 +82,7 @@ extension Subcommand {
         name: "record put",
         parameters: [.required("NAME"), .optional("TEXT")],
         flags: [
-            .value("file", "FILE", "read the new content from this file"),
+            .value("file", "FILE", "read the new content from this file; - is standard input"),
             .value("ttl", "TIME", "delete the record after this long without a holder; 0s: never (default unchanged)"),
         ] + conditions + Flag.client,
         summary: "Write the record of a lease, for its next holder.",
@@ -122,7 +122,7 @@ extension Subcommand {
     private static func content(_ arguments: Arguments) throws(CommandError) -> [UInt8] {
         switch (arguments.positionals.dropFirst().first, arguments.text("file")) {
         case (let text?, nil): return Array(text.utf8)
-        case (nil, let path?): return try RecordFile.read(path)
+        case (nil, let path?): return try RecordFile.read(path, .once)
         default: throw CommandError(.usage, "give either TEXT or --file")
         }
     }

@@ -49,7 +49,7 @@ final class RecordFile {
             Runner.warn("the record file of \(printable(name)) is missing, so the record stays as it is")
             return nil
         }
-        let content = try Self.read(path)
+        let content = try Self.read(path, .repeatedly)
         return content == original ? nil : RecordWrite(name: name, content: content, claim: claim)
     }
 
@@ -57,11 +57,12 @@ final class RecordFile {
     func remove() { try? FileSystem.removeTree(directory) }
 
     /// Reads the content of a record from a file.
-    static func read(_ path: String) throws(CommandError) -> [UInt8] {
-        do throws(SystemError) {
-            if try File(path, .read).size() <= Limits.recordBytes { return try FileSystem.readAll(path) }
-        } catch { throw CommandError(.ioError, "\(path): \(error)") }
-        throw CommandError(LeaseError.recordTooLong)
+    static func read(_ path: String, _ frequency: FileSystem.ReadFrequency) throws(CommandError) -> [UInt8] {
+        do throws(FileReadError) { return try FileSystem.readAll(path, maxBytes: Limits.recordBytes, frequency) } catch
+        {
+            if case .tooLarge = error { throw CommandError(LeaseError.recordTooLong) }
+            throw CommandError(.ioError, "\(path): \(error)")
+        }
     }
 }
 

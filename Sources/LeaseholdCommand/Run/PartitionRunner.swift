@@ -115,7 +115,7 @@ struct PartitionRunner: ~Copyable {
         // Other workers take over the partitions of one that cannot start processes.
         do throws(SystemError) {
             if !worker.isStopping { try commands.start(registration: registration?.lease.reference) }
-        } catch { fail(CommandError(.ioError, "a command cannot be started: \(error)")) }
+        } catch { fail(CommandError(.ioError, "a command cannot be started: \(error.descriptionWithPath)")) }
         session.loop.scheduleTurn(of: session.coreIndex)
         let dueAt = session.loop.cores[session.coreIndex].deadline
         let writeDeadline = finalWrites.values.map(\.deadline).min() ?? .never

@@ -45,7 +45,7 @@ enum BackupProcess {
         do throws(SystemError) {
             let child = try ChildProcess.spawn(executable: try CurrentProcess.respawnPath(), options)
             status = try wait(for: child, writingTo: FileSystem.directory(of: path), until: deadline)
-        } catch { throw CommandError(.ioError, "its process cannot be started: \(error)") }
+        } catch { throw CommandError(.ioError, "its process cannot be started: \(error.descriptionWithPath)") }
         if case .exited(let code) = status, let result = Result(rawValue: code) { return result }
         let reason = SystemClocks.monotonic >= deadline ? "took more than an hour" : "has ended (\(status))"
         throw CommandError(.ioError, "its process \(reason); check the disk and the free memory")

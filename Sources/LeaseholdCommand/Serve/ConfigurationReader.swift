@@ -21,7 +21,7 @@ struct ConfigurationReader: Sendable {
     /// Blocks.
     func read() -> NodeListWatch.Reading {
         do throws(CommandError) {
-            let text = try ConfiguredFlags.text(at: path)
+            let text = try ConfiguredFlags.text(at: path, .repeatedly)
             if let known = last.withLock({ $0 }), known.text == text { return known.reading }
             let reading = NodeListWatch.Reading.list(try list(in: text))
             last.withLock { $0 = (text, reading) }

@@ -37,7 +37,7 @@ extension Subcommand {
         let cluster = try arguments.endpoints()
         var configuration = GatewayConfiguration(endpoint: endpoint, cluster: cluster, version: Dispatcher.version)
         configuration.requestTimeout = try arguments.timeout()
-        configuration.hosts = httpHosts(arguments, cluster + [endpoint])
+        configuration.hosts = try httpHosts(arguments, cluster + [endpoint])
         configuration.trustedOrigin = try trustedOrigin(arguments)
         configuration.isDirect = arguments.has(Flag.httpDirect.name)
         let refusalLog = Monitor(RefusalLog())

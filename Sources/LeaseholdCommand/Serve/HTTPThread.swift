@@ -130,7 +130,7 @@ extension Subcommand {
             endpoint: endpoint, cluster: [own].compactMap { $0 } + others, version: Dispatcher.version)
         http.trustedOrigin = try trustedOrigin(arguments)
         http.isDirect = arguments.has(Flag.httpDirect.name)
-        http.hosts = httpHosts(arguments, listed + [endpoint])
+        http.hosts = try httpHosts(arguments, listed + [endpoint])
         return http
     }
 
@@ -146,8 +146,17 @@ extension Subcommand {
     }
 
     /// The host names in `--http-host` and in these endpoints.
-    static func httpHosts(_ arguments: Arguments, _ endpoints: [Endpoint]) -> [String] {
-        let given = (arguments.text("http-host") ?? "").split(at: ",")
+    static func httpHosts(_ arguments: Arguments, _ endpoints: [Endpoint]) throws(CommandError) -> [String] {
+        var given: [String] = []
+        for entry in arguments.text(Flag.httpHost.name).map(splitHostList) ?? [] {
+            let host = entry.removingPrefix("[")?.removingSuffix("]") ?? entry
+            guard CertificateRequest.isHost(host), !host.hasPrefix("*") else {
+                throw CommandError(
+                    .usage,
+                    "--http-host takes names such as a.example,b.example without a scheme, port or *, not '\(entry)'")
+            }
+            given.append(host)
+        }
         return given
             + endpoints.compactMap { endpoint in
                 if case .internet(let host, _) = endpoint { host } else { nil }

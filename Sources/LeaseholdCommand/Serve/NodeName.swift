@@ -51,12 +51,11 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     /// Parses the value of `--nodes`.
     package static func parseList(_ text: String) throws(CommandError) -> (names: [NodeName], list: NodeList) {
         var names: [NodeName] = []
-        for part in text.split(at: ",", omittingEmptySubsequences: false) {
-            let words = part.split(at: " ")
-            guard words.count <= 1 else {
-                throw CommandError(.usage, "--nodes needs commas between the names in '\(part)'")
+        for entry in splitHostList(text) {
+            guard !entry.contains(" ") else {
+                throw CommandError(.usage, "--nodes needs commas between the names in '\(entry)'")
             }
-            names.append(try NodeName(words.first ?? "", flag: "nodes"))
+            names.append(try NodeName(entry, flag: "nodes"))
         }
         guard let list = NodeList(names.map(\.node)) else {
             throw CommandError(.usage, "--nodes takes 1 to \(NodeList.maxCount) different names")

@@ -50,7 +50,7 @@ extension Subcommand {
         var configuration = CertificateStore.Configuration(folder: folder, node: node)
         if let httpAddresses {
             // Public CAs do not sign internal addresses.
-            configuration.httpHosts = httpHosts(arguments, httpFolder == nil ? httpAddresses : [])
+            configuration.httpHosts = try httpHosts(arguments, httpFolder == nil ? httpAddresses : [])
             configuration.httpFolder = httpFolder
         }
         // The process has a private key, and sees credentials.

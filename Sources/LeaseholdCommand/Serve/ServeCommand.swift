@@ -48,6 +48,7 @@ extension Subcommand {
             Every flag can also come from the file in --config, or from the environment:
             --listen-peer is LEASEHOLD_SERVE_LISTEN_PEER. The variables of clients have no effect.
             The command line takes precedence over the environment, and the environment over the file.
+            An unknown LEASEHOLD_SERVE_ variable is an error. No shell reads the values, so a path cannot begin with ~.
 
             At its start, a node waits until the machine has its name and its addresses, and its certificate is valid by the
             clock. With --check, the command fails instead of waiting. A check changes nothing, so you can use it while
@@ -149,6 +150,7 @@ extension Subcommand {
             peerEndpoint: peer)
         configuration.maxClients = try arguments.integer("max-clients", in: clientCounts)
         configuration.auditFile = arguments.text("audit")
+        guard configuration.auditFile != "" else { throw CommandError(.usage, "--audit needs a file") }
         return configuration
     }
 

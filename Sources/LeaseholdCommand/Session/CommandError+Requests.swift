@@ -15,7 +15,7 @@ extension CommandError {
     }
 
     /// A system call failed.
-    package init(_ error: SystemError) { self.init(.ioError, "\(error)") }
+    package init(_ error: SystemError) { self.init(.ioError, error.descriptionWithPath) }
 
     /// The cluster declined the request.
     package init(_ error: LeaseError) { self.init(ErrorReport(error, waitOption: "--wait")) }

@@ -20,7 +20,9 @@ extension DialCertificates {
     /// Like ``ofEnvironment()``, for functions that report only system errors. The dispatcher has reported any other
     /// problem before. A connection without TLS is never the answer to one.
     static func required() throws(SystemError) -> DialCertificates? {
-        do throws(TLSError) { return try ofEnvironment() } catch { throw SystemError(call: .open, code: .ioError) }
+        do throws(TLSError) { return try ofEnvironment() } catch {
+            throw SystemError(call: .open, code: .ioError, path: folder)
+        }
     }
 }
 
@@ -40,6 +42,8 @@ extension CredentialFile {
     /// Like ``ofEnvironment()``, for functions that report only system errors. The dispatcher has reported any other
     /// problem before.
     static func required() throws(SystemError) -> CredentialFile? {
-        do throws(TLSError) { return try ofEnvironment() } catch { throw SystemError(call: .open, code: .ioError) }
+        do throws(TLSError) { return try ofEnvironment() } catch {
+            throw SystemError(call: .open, code: .ioError, path: path)
+        }
     }
 }

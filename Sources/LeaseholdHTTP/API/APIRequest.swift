@@ -289,8 +289,9 @@ package enum APIRequest: Hashable, Sendable {
             throw .usage("'grace' can be at most \(formatDuration(Limits.ttl.upperBound))")
         }
         let (by, note) = (try arguments.text("by") ?? caller, try arguments.text("note") ?? "")
-        guard (1...Limits.noteBytes).contains(by.utf8.count), note.utf8.count <= Limits.noteBytes else {
-            throw .usage("'by' needs 1 to \(Limits.noteBytes) bytes, and 'note' can have at most as many")
+        guard !by.isEmpty else { throw .usage("'by' must not be empty") }
+        for (key, text) in [("by", by), ("note", note)] where !ForcedEnd.isValidText(text) {
+            throw .usage("'\(key)' takes \(ForcedEnd.textRule)")
         }
         return ForcedEnd(claim: claim, mode: isNow ? .now : .afterGrace(grace), by: by, note: note)
     }

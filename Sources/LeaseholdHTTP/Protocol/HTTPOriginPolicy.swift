@@ -7,7 +7,7 @@ internal import LeaseholdBase
 package struct HTTPOriginPolicy: Sendable {
     /// Whether clients connect with TLS. Then the browser has checked the name of the server.
     package let isEncrypted: Bool
-    /// The host names of this server, in lower case. IP addresses and `localhost` are always known.
+    /// The host names of this server, in their canonical form. IP addresses and `localhost` are always known.
     package let knownHosts: [String]
     /// The one other origin whose pages may send requests with a credential, in lower case.
     package let trustedOrigin: String?
@@ -15,7 +15,7 @@ package struct HTTPOriginPolicy: Sendable {
     package init(isEncrypted: Bool, knownHosts: [String], trustedOrigin: String? = nil) {
         self.trustedOrigin = trustedOrigin.map(\.asciiLowercased)
         self.isEncrypted = isEncrypted
-        self.knownHosts = knownHosts.map(\.asciiLowercased)
+        self.knownHosts = knownHosts.map(\.canonicalHostName)
     }
 
     /// The other origin that may read the response to a request (CORS), if any.
@@ -53,7 +53,7 @@ package struct HTTPOriginPolicy: Sendable {
 
     private func isKnown(_ host: String) -> Bool {
         if host.hasPrefix("[") { return true }
-        let name = host.prefix(before: ":")
+        let name = host.prefix(before: ":").canonicalHostName
         return name == "localhost" || knownHosts.contains(name) || Self.isIPv4(name)
     }
 

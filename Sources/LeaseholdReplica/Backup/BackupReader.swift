@@ -47,7 +47,7 @@ package struct BackupReader: Sendable {
     /// Decodes the next bytes. Do not call this again after an error.
     package mutating func feed(_ bytes: RawSpan) throws(JournalError) {
         file.feed(bytes)
-        while let item = try file.next() {
+        while let item = try nextItem() {
             switch item {
             case .header(let header): try readHeader(header)
             case .content:
@@ -69,6 +69,15 @@ package struct BackupReader: Sendable {
             throw .snapshotCorrupt(file: name, offset: 0, reason: "its header and its state are of different entries")
         }
         return (Backup(header: header, membership: membership, machine: machine), id)
+    }
+
+    private mutating func nextItem() throws(JournalError) -> SnapshotFileReader.Item? {
+        do throws(JournalError) { return try file.next() } catch {
+            guard case .snapshotCorrupt(let name, 0, let reason) = error, header == nil else { throw error }
+            // Backups are often compressed on their way to an archive. Such a backup is not lost.
+            let advice = "if the file is compressed or encrypted, unpack it first"
+            throw .snapshotCorrupt(file: name, offset: 0, reason: "\(reason) (\(advice))")
+        }
     }
 
     private mutating func readHeader(_ header: SnapshotHeader) throws(JournalError) {

@@ -92,6 +92,7 @@ package struct CertificateStore: Sendable {
     private static func verify(
         _ files: CertificateFolder, _ configuration: Configuration
     ) throws(TLSError) -> CertificateValidity {
+        try files.verifyAuthorityCount()
         if let node = configuration.node { return try files.verify(asNode: node) }
         if configuration.httpFolder == nil { _ = try files.verifyAsHTTPServer() }
         return try files.verifyAsClient()

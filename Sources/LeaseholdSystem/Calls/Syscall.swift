@@ -13,6 +13,13 @@ func syscall<Result: FixedWidthInteger>(
     }
 }
 
+/// Like ``syscall(_:_:)``, for a call that takes a path. The error contains the path.
+func syscall<Result: FixedWidthInteger>(
+    _ call: SystemCall, at path: String, _ body: () -> Result
+) throws(SystemError) -> Result {
+    do { return try syscall(call, body) } catch { throw error.at(path) }
+}
+
 /// The result of a system call on a nonblocking descriptor.
 package enum IOResult: Hashable, Sendable {
     /// At least one byte was transferred.

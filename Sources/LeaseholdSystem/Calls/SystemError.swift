@@ -1,16 +1,26 @@
 internal import CLeaseholdSystem
+internal import LeaseholdBase
 
 package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
     package let call: SystemCall
     package let code: Errno
+    /// The path that the call was given. Nil for a call on a descriptor.
+    package let path: String?
 
-    package init(call: SystemCall, code: Errno) {
+    package init(call: SystemCall, code: Errno, path: String? = nil) {
         self.call = call
         self.code = code
+        self.path = path
     }
 
-    /// `bind: Address already in use`.
+    /// `bind: Address already in use`. For a message that names the path or the address itself.
     package var description: String { "\(call.rawValue): \(code)" }
+
+    /// `/tmp/a: mkdir: Read-only file system`. For a message whose author does not know which call has failed.
+    package var descriptionWithPath: String { path.map { "\($0): \(description)" } ?? description }
+
+    /// Returns the same error for a path.
+    func at(_ path: String) -> SystemError { SystemError(call: call, code: code, path: path) }
 }
 
 /// The system calls that can fail, by the names of their manual pages.

@@ -11,7 +11,7 @@ package final class Directory: Sendable {
 
     package init(_ path: String) throws(SystemError) {
         let flags = Int32(Int(leasehold_open_directory))
-        descriptor = FileDescriptor(owning: try syscall(.open) { unsafe leasehold_open(path, flags, 0) })
+        descriptor = FileDescriptor(owning: try syscall(.open, at: path) { unsafe leasehold_open(path, flags, 0) })
         self.path = path
     }
 

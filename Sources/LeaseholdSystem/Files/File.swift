@@ -36,7 +36,7 @@ package struct File: ~Copyable, Sendable {
     /// Opens a file. A new file is only accessible to its owner.
     package init(_ path: String, _ mode: Mode) throws(SystemError) {
         let flags = Int32(mode.flags)
-        descriptor = FileDescriptor(owning: try syscall(.open) { unsafe leasehold_open(path, flags, 0o600) })
+        descriptor = FileDescriptor(owning: try syscall(.open, at: path) { unsafe leasehold_open(path, flags, 0o600) })
     }
 
     package init(_ name: String, in directory: Directory, _ mode: Mode) throws(SystemError) {

@@ -51,6 +51,6 @@ extension FileSystem {
     /// Nil if the entry does not exist. Does not follow a link.
     private static func ownership(of path: String) throws(SystemError) -> leasehold_ownership? {
         var entry = leasehold_ownership()
-        return try syscall(.stat) { unsafe leasehold_ownership_of(path, &entry) } == 1 ? entry : nil
+        return try syscall(.stat, at: path) { unsafe leasehold_ownership_of(path, &entry) } == 1 ? entry : nil
     }
 }

@@ -9,7 +9,7 @@ package enum FileSystem {
     }
 
     package static func kind(of path: String) throws(SystemError) -> Kind {
-        switch try syscall(.stat, { unsafe leasehold_kind(path) }) {
+        switch try syscall(.stat, at: path, { unsafe leasehold_kind(path) }) {
         case 0: .missing
         case 1: .file
         case 2: .directory
@@ -19,7 +19,9 @@ package enum FileSystem {
 
     /// Lists the names in a directory, in byte order.
     package static func list(_ directory: String) throws(SystemError) -> [String] {
-        try unsafe names { context, visit in unsafe leasehold_list(directory, context, visit) }
+        do { return try unsafe names { context, visit in unsafe leasehold_list(directory, context, visit) } } catch {
+            throw error.at(directory)
+        }
     }
 
     /// Collects the names that a C function lists, and sorts them in byte order.
@@ -45,7 +47,7 @@ package enum FileSystem {
         if try kind(of: path) == .directory { return }
         if let parent = path.split(atLast: "/")?.before, !parent.isEmpty { try makeDirectory(parent) }
         do {
-            _ = try syscall(.mkdir) { unsafe leasehold_make_directory(path, 0o700) }
+            _ = try syscall(.mkdir, at: path) { unsafe leasehold_make_directory(path, 0o700) }
         } catch {
             guard error.code == .fileExists, try kind(of: path) == .directory else { throw error }
         }
@@ -68,22 +70,22 @@ package enum FileSystem {
 
     /// Renames a file and replaces an existing one. Durable after the directory is synchronized.
     package static func rename(_ old: String, to new: String) throws(SystemError) {
-        _ = try syscall(.rename) { unsafe leasehold_rename(old, new) }
+        _ = try syscall(.rename, at: new) { unsafe leasehold_rename(old, new) }
     }
 
     /// Renames a file. Fails with ``Errno/fileExists`` if the new name exists. Durable after the directory is
     /// synchronized.
     package static func renameWithoutReplacing(_ old: String, to new: String) throws(SystemError) {
-        _ = try syscall(.rename) { unsafe leasehold_rename_without_replacing(old, new) }
+        _ = try syscall(.rename, at: new) { unsafe leasehold_rename_without_replacing(old, new) }
     }
 
     package static func remove(_ path: String) throws(SystemError) {
-        _ = try syscall(.unlink) { unsafe leasehold_unlink(path) }
+        _ = try syscall(.unlink, at: path) { unsafe leasehold_unlink(path) }
     }
 
     package static func linkTarget(of path: String) throws(SystemError) -> String {
         var target = [CChar](repeating: 0, count: 4097)
-        let length = try syscall(.stat) { unsafe leasehold_link_target(path, &target, target.count - 1) }
+        let length = try syscall(.stat, at: path) { unsafe leasehold_link_target(path, &target, target.count - 1) }
         target[length] = 0
         return decodeCString(target)
     }
@@ -94,42 +96,35 @@ package enum FileSystem {
             let inner = "\(path)/\(name)"
             if try kind(of: inner) == .directory { try removeTree(inner) } else { try remove(inner) }
         }
-        _ = try syscall(.rmdir) { unsafe leasehold_remove_directory(path) }
+        _ = try syscall(.rmdir, at: path) { unsafe leasehold_remove_directory(path) }
     }
 
     /// Makes created, renamed and removed names in a directory durable.
     package static func synchronizeDirectory(_ path: String) throws(SystemError) {
         let flags = Int32(Int(leasehold_open_directory))
-        let number = try syscall(.open) { unsafe leasehold_open(path, flags, 0) }
+        let number = try syscall(.open, at: path) { unsafe leasehold_open(path, flags, 0) }
         let descriptor = FileDescriptor(owning: number)
-        _ = try syscall(.fsync) { leasehold_sync(descriptor.number) }
-    }
-
-    package static func readAll(_ path: String) throws(SystemError) -> [UInt8] {
-        let file = try File(path, .read)
-        var bytes: [UInt8] = []
-        try file.read(at: 0, count: try file.size(), appendingTo: &bytes)
-        return bytes
+        _ = try syscall(.fsync, at: path) { leasehold_sync(descriptor.number) }
     }
 
     /// Replaces the contents of a file, without making them durable.
     package static func writeAll(_ bytes: [UInt8], to path: String) throws(SystemError) {
         let file = try File(path, .replace)
-        try file.write(unsafe bytes.span.bytes, at: 0)
+        do { try file.write(unsafe bytes.span.bytes, at: 0) } catch { throw error.at(path) }
     }
 
     /// Returns the size of the file system at a path, in bytes.
     package static func size(ofVolumeAt path: String) throws(SystemError) -> Int {
-        Int(try syscall(.statvfs) { unsafe leasehold_volume_bytes(path) })
+        Int(try syscall(.statvfs, at: path) { unsafe leasehold_volume_bytes(path) })
     }
 
     /// Returns the available space of the file system at a path, in bytes.
     package static func freeBytes(at path: String) throws(SystemError) -> Int {
-        Int(try syscall(.statvfs) { unsafe leasehold_free_bytes(path) })
+        Int(try syscall(.statvfs, at: path) { unsafe leasehold_free_bytes(path) })
     }
 
     /// Returns how many more files the file system at a path can have.
     package static func freeInodes(at path: String) throws(SystemError) -> Int {
-        Int(try syscall(.statvfs) { unsafe leasehold_free_inodes(path) })
+        Int(try syscall(.statvfs, at: path) { unsafe leasehold_free_inodes(path) })
     }
 }

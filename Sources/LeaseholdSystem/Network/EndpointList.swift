@@ -51,14 +51,20 @@ package enum EndpointListError: Error, Hashable, Sendable, CustomStringConvertib
     }
 }
 
+/// Returns the entries of a comma-separated list of hosts, without the white space around them. Empty entries are kept,
+/// so that the caller refuses them: in a script, they are usually unset variables.
+package func splitHostList(_ text: String) -> [String] {
+    text.split(at: ",", omittingEmptySubsequences: false).map { entry in
+        String(decoding: entry.utf8.drop { $0 <= 0x20 }.reversed().drop { $0 <= 0x20 }.reversed(), as: UTF8.self)
+    }
+}
+
 /// Returns the client ports and the sockets in a comma-separated list of endpoints. Skips its URLs.
 ///
 /// All libraries read the same lists. `Tools/clients/endpoints.json` has their test vectors.
 package func parseEndpoints(_ text: String) throws(EndpointListError) -> [Endpoint] {
     var list: [Endpoint] = []
-    for element in text.split(at: ",", omittingEmptySubsequences: false) {
-        let bytes = element.utf8.drop { $0 <= 0x20 }.reversed().drop { $0 <= 0x20 }.reversed()
-        let entry = String(decoding: bytes, as: UTF8.self)
+    for entry in splitHostList(text) {
         if ["http://", "https://"].contains(where: { entry.asciiLowercased.hasPrefix($0) }) { continue }
         guard let endpoint = entry.hasPrefix("unix:") ? Endpoint(entry) : NodeEndpoint(entry)?.clientEndpoint else {
             // A password may precede the host.

@@ -69,7 +69,7 @@ package struct ChildProcess: Hashable, Sendable {
         let arguments = options.rawArguments.map { CStringArray($0) } ?? CStringArray(options.arguments)
         let environment = CStringArray(options.environment ?? [])
         let directory = CStringArray([options.directory ?? ""])
-        let id = try syscall(.spawn) {
+        let id = try syscall(.spawn, at: executable ?? options.arguments.first ?? "") {
             var raw = unsafe leasehold_spawn_options()
             if let path = unsafe program.pointer[0] { unsafe raw.executable = UnsafePointer(path) }
             unsafe raw.arguments = UnsafePointer(arguments.pointer)

@@ -107,9 +107,9 @@ package struct Certificate: Hashable, Sendable {
             Endpoint.internet(host: text, port: 1).numericAddress.map { unsafe withUnsafeBytes(of: $0.raw, Array.init) }
         }
         if let wanted = address(of: host) { return hosts.contains { address(of: $0) == wanted } }
-        let name = host.asciiLowercased
+        let name = host.canonicalHostName
         let wildcard = "*" + (name.removingPrefix(name.prefix(before: ".")) ?? "")
-        return hosts.contains { $0.asciiLowercased == name || $0.asciiLowercased == wildcard }
+        return hosts.contains { $0.canonicalHostName == name || $0.canonicalHostName == wildcard }
     }
 
     private static func addressText(_ bytes: [UInt8]) -> String {

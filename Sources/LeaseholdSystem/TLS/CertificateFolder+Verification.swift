@@ -5,6 +5,20 @@ package import LeaseholdBase
 /// Each check is a handshake in memory, so it cannot differ from what the other side of a real connection does. It takes a
 /// few milliseconds. Each returns the validity of the certificate in the chain that expires first.
 extension CertificateFolder {
+    /// The most CAs that a node or a gateway trusts.
+    private static var maxServerAuthorities: Int { 64 }
+
+    /// Verifies that a server can use `ca.crt`. Each CA in it can identify clients, so a system's bundle is a mistake.
+    package func verifyAuthorityCount() throws(TLSError) {
+        try TLSLibrary.load()
+        let count = try Certificate.parse(authorities, path: "\(path)/\(Self.authoritiesName)").count
+        guard count > Self.maxServerAuthorities else { return }
+        throw error(
+            in: Self.authoritiesName,
+            "it contains \(count) certificates, and a server accepts at most \(Self.maxServerAuthorities); keep only the "
+                + "CAs that sign the certificates of nodes and clients")
+    }
+
     /// Verifies the certificate as other nodes and clients with the same `ca.crt` will, in both directions.
     package func verify(asNode node: ExpectedNode) throws(TLSError) -> CertificateValidity {
         let dialing = try TLSContext(self, .dialing, .peer)

@@ -8,7 +8,7 @@ package struct CertificateFolder: Hashable, Sendable {
     package static let certificatesName = "tls.crt"
     /// The file with the owner's private key.
     package static let keyName = "tls.key"
-    /// The largest file that is read, in bytes.
+    /// The largest file that is read, in bytes. Debian's bundle of CAs has about a fifth of that.
     private static var maxFileBytes: Int { 1 << 20 }
 
     package let path: String
@@ -88,14 +88,11 @@ package struct CertificateFolder: Hashable, Sendable {
             reason: "the folder does not exist" + (others.isEmpty ? "" : "; in \(parent) there are \(others)"))
     }
 
-    private static func read(_ path: String) throws(TLSError) -> [UInt8] {
-        do throws(SystemError) {
-            let file = try File(path, .read)
-            let size = try file.size()
-            guard size <= maxFileBytes else { throw SystemError(call: .read, code: .invalidArgument) }
-            var bytes: [UInt8] = []
-            try file.read(at: 0, count: size, appendingTo: &bytes)
-            return bytes
+    /// Reads a PEM file. Bytes beyond ASCII are dropped: they can only be comments or byte order marks, and OpenSSL
+    /// would silently skip a certificate behind a mark in the middle of a bundle.
+    package static func read(_ path: String) throws(TLSError) -> [UInt8] {
+        do throws(FileReadError) {
+            return try FileSystem.readAll(path, maxBytes: maxFileBytes, .repeatedly).filter { $0 < 0x80 }
         } catch { throw .invalidFile(path: path, reason: "\(error)") }
     }
 }

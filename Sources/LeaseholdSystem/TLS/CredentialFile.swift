@@ -18,7 +18,7 @@ package struct CredentialFile: Sendable {
     package private(set) var problem: TLSError?
     private let reader = BoundedWait<Result<[UInt8], TLSError>>()
 
-    /// Reads a credential. A byte order mark, and whitespace at the end, are ignored.
+    /// Reads a credential. A byte order mark, and white space around the credential, are ignored.
     package init(_ path: String) throws(TLSError) {
         self.path = path
         credential = try Self.read(path)
@@ -40,10 +40,8 @@ package struct CredentialFile: Sendable {
     }
 
     private static func read(_ path: String) throws(TLSError) -> [UInt8] {
-        var bytes: [UInt8] = []
-        do throws(SystemError) {
-            try File(path, .read).read(at: 0, count: maxBytes + 1, appendingTo: &bytes)
-        } catch {
+        var bytes: [UInt8]
+        do throws(FileReadError) { bytes = try FileSystem.readAll(path, maxBytes: maxBytes, .repeatedly) } catch {
             // Errors end up in logs.
             guard path.hasPrefix(secretPrefix), path.utf8.count >= secretBytes else {
                 throw .invalidFile(path: path, reason: "\(error)")
@@ -52,11 +50,12 @@ package struct CredentialFile: Sendable {
                 path: secretPrefix + "…",
                 reason: "this looks like a credential, not like a path; save it in a file, and name that file")
         }
-        guard bytes.count <= maxBytes else {
-            throw .invalidFile(path: path, reason: "a credential has at most \(maxBytes) bytes")
-        }
         if bytes.starts(with: "\u{FEFF}".utf8) { bytes.removeFirst(3) }
         while let last = bytes.last, last <= 0x20 { bytes.removeLast() }
+        bytes = Array(bytes.drop { $0 <= 0x20 })
+        if let first = bytes.first, "\"'".utf8.contains(first) {
+            throw .invalidFile(path: path, reason: "the credential is in quotes; remove them")
+        }
         guard !bytes.isEmpty, bytes.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
             throw .invalidFile(
                 path: path, reason: "it contains no credential; leasehold credential create makes one")

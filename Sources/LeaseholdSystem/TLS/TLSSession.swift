@@ -241,7 +241,10 @@ extension TLSSession {
     /// - Returns: Nil if the node can be trusted, else the reason.
     func refusalOfNode(_ node: ExpectedNode?, at host: String) -> TLSFailure? {
         guard context.trustsLeaseholdAuthority else {
-            if unsafe leasehold_tls_is_host(raw, host) != 0 { return nil }
+            // OpenSSL compares a last dot like any other character.
+            let name = host.canonicalHostName
+            let forms: [String] = [name, name + "."]
+            for form in forms where unsafe leasehold_tls_is_host(raw, form) != 0 { return nil }
             return .untrusted("it is not for \(host); use a host name of its certificate, or have that name added")
         }
         let identity: Identity

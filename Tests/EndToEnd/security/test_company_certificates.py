@@ -19,6 +19,7 @@ from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.connections import Impostor
 from harness.gateway import API, Caller, metrics_of, reachable
+from harness.network import Names
 from harness.ports import free_base
 from harness.python_client import environment
 from harness.timing import wait_for
@@ -123,6 +124,20 @@ def site(request):
 def test_intermediate_identifies_nodes_and_administrators(site):
     site.line.table("rule", "list")
     python_acquires(f"https://{site.node.http_address}", site.admin)
+
+
+def test_client_that_trusts_only_the_root_accepts_a_host_name_with_a_dot(stage, namespace):
+    company = Company(stage)
+    site = Site(company, "dotted")
+    install(company.identity("named", [company.issuing], NODE + ",DNS:node.example"), site.folder)
+    site.cluster.start()
+    folder = install(site.admin, f"{stage.directory}/client")
+    trust(folder, company.root)
+    names = Names(stage.directory, "127.0.0.1 node.example. other.example.")
+    line = CommandLine(stage.binary, "", prefix=names.prefix, LEASEHOLD_TLS=folder)
+    port = site.node.client_address.split(":")[1]
+    line.table("list", "--endpoints", f"node.example.:{port}")
+    line.failure(78, "untrusted_node", "list", "--endpoints", f"other.example.:{port}")
 
 
 def test_typescript_trusts_the_intermediate_alone(company, without_root):

@@ -418,7 +418,7 @@ def test_file_from_windows_keeps_its_rules(stage, admin):
 def test_removal_of_the_last_rule_opens_nothing(stage):
     cluster = SecureCluster(stage, nodes=1, plaintext="accept")
     cluster.start()
-    set_rules(stage, cluster.admin, "# nothing\n")
+    set_rules(stage, cluster.admin, "# nothing\n", "--force")
     for line in (line_of(cluster, "worker"), cluster.line("")):
         line.failure(77, "denied", "acquire", "a")
 

@@ -32,7 +32,7 @@ final class CertificateIdentityTests: XCTestCase {
     func testCertificateCoversOnlyItsHosts() {
         var certificate = Self.administrator
         certificate.hosts = ["Node.example", "*.cluster.example", "10.0.0.1", "0:0:0:0:0:0:0:1"]
-        for host in ["node.EXAMPLE", "a.cluster.example", "10.0.0.1", "::1"] {
+        for host in ["node.EXAMPLE", "node.example.", "a.cluster.example", "a.cluster.example.", "10.0.0.1", "::1"] {
             XCTAssertTrue(certificate.covers(host: host))
         }
         for host in ["example", "cluster.example", "a.b.cluster.example", "10.0.0.2", "::2"] {

@@ -27,6 +27,17 @@ package struct ForcedEnd: Hashable, Sendable {
         self.by = by
         self.note = note
     }
+
+    /// What ``isValidText(_:)`` requires, for error messages.
+    package static var textRule: String {
+        "up to \(Limits.noteBytes) bytes without line breaks, tabs or other control characters"
+    }
+
+    /// Whether the cluster accepts a text as ``note``, or as ``by`` if it is not empty.
+    package static func isValidText(_ text: String) -> Bool {
+        let bytes = Array(text.utf8)
+        return unsafe bytes.count <= Limits.noteBytes && bytes.span.bytes.isPrintableText
+    }
 }
 
 /// A ``ForcedEnd`` read in place.

@@ -1,0 +1,75 @@
+internal import CommandLineToolkit
+internal import LeaseholdBase
+internal import LeaseholdSystem
+
+/// Finds what a shell would have removed from a value, or expanded. In a file, in a variable and in `--data=~/a`, such
+/// characters stay, and a path then names another directory.
+enum TypedValue {
+    private static let quotes = Array("\"'`\u{2018}\u{2019}\u{201C}\u{201D}".unicodeScalars)
+    /// Spaces beyond ASCII that come from web pages and editors.
+    private static let spaces = Array("\u{A0}\u{200B}\u{202F}\u{3000}\u{FEFF}".unicodeScalars)
+
+    static func hasQuotes(_ text: String) -> Bool { ends(of: text).contains { quotes.contains($0) } }
+
+    static func hasStraySpace(_ text: String) -> Bool {
+        ends(of: text).contains { $0.value <= 0x20 || spaces.contains($0) }
+    }
+
+    private static func ends(of text: String) -> [Unicode.Scalar] {
+        [text.unicodeScalars.first, text.unicodeScalars.last].compactMap { $0 }
+    }
+
+    /// Throws if a value cannot be meant as it stands.
+    /// - Parameters:
+    ///   - flag: The flag that gets the value. Nil for a path that is a positional argument.
+    ///   - origin: Where the value was given.
+    static func check(_ value: String, of flag: Flag?, origin: String) throws(CommandError) {
+        guard let mistake = mistake(in: value, of: flag) else { return }
+        var message = "\(origin): <\(value)> \(mistake)"
+        if let flag, let content = storedContent(of: flag) {
+            let place = value.hasPrefix("/") ? "" : " below its working directory"
+            message +=
+                ". A node that has run with this value has stored its \(content) under exactly that name\(place)"
+            if place != "" { message += ", such as <\(CurrentProcess.workingDirectory)/\(value)>" }
+            message += ": move the \(content) before you start it again"
+        }
+        throw CommandError(.usage, message)
+    }
+
+    private static func mistake(in value: String, of flag: Flag?) -> String? {
+        // The parser of lists ignores white space around their entries.
+        let isList = flag?.placeholder?.contains(",") == true
+        if !isList, hasStraySpace(value) { return "begins or ends with white space; remove it" }
+        if hasQuotes(value) { return "has quotes, which would be part of the value; remove them" }
+        guard flag?.takesPath ?? true else { return nil }
+        if value.hasPrefix("~") { return "begins with a tilde, which only a shell expands; write the full path" }
+        if value.hasPrefix("$") { return "begins with a variable, which only a shell expands; write the full path" }
+        let isOptionalOutput = flag?.name == "audit" || flag?.name == "backup-dir"
+        if isOptionalOutput, ["off", "false", "none"].contains(value) {
+            return "would be taken as a path; to turn this off, leave the setting out"
+        }
+        return nil
+    }
+
+    /// What a node stores at the path of a flag.
+    private static func storedContent(of flag: Flag) -> String? {
+        switch flag.name {
+        case "data": "data"
+        case "backup-dir": "backups"
+        case "audit": "audit log"
+        default: nil
+        }
+    }
+}
+
+extension Subcommand {
+    /// Checks the paths on the command line.
+    func refuseMistypedPaths(given: Arguments) throws(CommandError) {
+        for flag in flags where flag.takesPath {
+            if let path = given.text(flag.name) { try TypedValue.check(path, of: flag, origin: "--\(flag.name)") }
+        }
+        for (parameter, path) in zip(parameters, given.positionals) where parameter.takesPath {
+            try TypedValue.check(path, of: nil, origin: parameter.name)
+        }
+    }
+}

@@ -1,0 +1,178 @@
+"""Input as people give it: the same result as clean input, or an error that names the cause and changes nothing."""
+
+import gzip
+import os
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, Caller, start_http
+from harness.secure_cluster import SecureCluster
+from harness.tls import create
+
+CHECK = ("serve", "--check", "--nodes", "127.0.0.1")
+
+
+@pytest.fixture(scope="module")
+def admin(module_stage):
+    cluster = SecureCluster(module_stage, nodes=1)
+    cluster.start()
+    return cluster.admin
+
+
+def shell(line, script, directory=None):
+    """Runs a script of Bash in which `leasehold` is the command line."""
+    words = ["bash", "-c", f'leasehold() {{ "$0" "$@"; }}; {script}', line.binary]
+    return subprocess.run(words, env=line.environment, cwd=directory, capture_output=True, text=True, timeout=60, check=False)
+
+
+def refusal(line, *words):
+    return line.failure(64, "usage", *words)["message"]
+
+
+def prefixes(admin):
+    return [rule["prefix"] for rule in admin.value(None, "rule", "list")["rules"]]
+
+
+PIPES = {"dash": "{0} | {1} -", "stdin": "{0} | {1} /dev/stdin", "substitution": "{1} <({0})"}
+
+
+@pytest.mark.parametrize("form", PIPES)
+def test_rules_and_records_are_read_from_a_pipe(admin, form):
+    rules = f"{{ echo client/a hold first/; echo client/a hold {form}/; }}"
+    assert shell(admin, PIPES[form].format(rules, "leasehold rule set")).returncode == 0
+    assert prefixes(admin) == ["first/", f"{form}/"]
+    assert shell(admin, PIPES[form].format("printf 4712", f"leasehold record put {form} --if-version 0 --file")).returncode == 0
+    assert admin.run("record", "get", form, "--raw")[1] == "4712"
+
+
+def test_mistakes_leave_the_rules_as_they_are(admin):
+    assert shell(admin, "echo client/a hold kept/ | leasehold rule set -").returncode == 0
+    for script, status, cause in [
+        ("false | leasehold rule set -", 69, "standard input contains no rules"),
+        ("echo 'client/a hold a/ # billing' | leasehold rule set -", 64, "line 1: a comment needs a line of its own"),
+        ('leasehold rule add client/b hold "$UNSET"', 64, "PREFIX is empty"),
+        ("leasehold rule set /dev/zero", 64, "limit of 1 MiB"),
+    ]:
+        result = shell(admin, script)
+        assert result.returncode == status and cause in result.stderr, result
+        assert prefixes(admin) == ["kept/"]
+    assert "one rule each" in shell(admin, "echo client/a hold a/ b/ | leasehold rule set -").stderr
+    assert shell(admin, "leasehold rule set --force /dev/null").returncode == 0
+    assert prefixes(admin) == []
+
+
+def test_endless_record_is_refused(admin):
+    assert "(too_large)" in shell(admin, "yes | leasehold record put a --if-version 0 --file -").stderr
+
+
+def test_only_a_node_refuses_its_configuration_from_a_pipe(admin):
+    settings = "<(echo nodes = $LEASEHOLD_ENDPOINTS)"
+    assert "cannot be a pipe" in shell(admin, f"leasehold serve --check --config {settings}").stderr
+    result = shell(admin, f"leasehold status --config {settings}")
+    assert "leader" in result.stdout, result
+
+
+@pytest.mark.parametrize("setting", ["data = '/srv/a'", "data = ~/a", "backup-dir = ~/a", "audit = off"])
+def test_node_creates_nothing_for_a_mistyped_path(stage, setting):
+    directory = pathlib.Path(stage.directory, "working")
+    directory.mkdir()
+    pathlib.Path(stage.directory, "conf").write_text(setting)
+    for flag in ("--check", ""):
+        result = shell(CommandLine(stage.binary, ""), f"leasehold serve {flag} --nodes 127.0.0.1 --config ../conf", directory)
+        assert result.returncode == 64 and f"{directory}/{setting.split(' = ')[1]}" in result.stderr, result
+    assert list(directory.iterdir()) == []
+
+
+def test_tilde_that_the_shell_leaves_is_refused(stage):
+    for words in ("serve --check --nodes 127.0.0.1 --data=~/a", "cert create '~/certs' --nodes a"):
+        result = shell(CommandLine(stage.binary, ""), f"leasehold {words}", stage.directory)
+        assert result.returncode == 64 and "tilde" in result.stderr, result
+    assert not os.path.exists(f"{stage.directory}/~")
+
+
+@pytest.mark.parametrize("name", ["DATA_DIR", "STORAGE", "HTTP_PORT"])
+def test_unknown_variable_of_a_node_is_refused(binary, name):
+    message = refusal(CommandLine(binary, "", **{f"LEASEHOLD_SERVE_{name}": "1"}), *CHECK, "--data", "a")
+    assert f"unknown variable LEASEHOLD_SERVE_{name}" in message and "/var/lib/leasehold" in message
+
+
+def test_variables_of_a_kubernetes_service_are_no_mistake(stage):
+    values = {"PORT": "tcp://10.0.0.1:80", "PORT_80_TCP_PORT": "80", "SERVICE_HOST": "10.0.0.1", "SERVICE_PORT": "80"}
+    line = CommandLine(stage.binary, "", **{f"LEASEHOLD_SERVE_{name}": value for name, value in values.items()})
+    assert line.run(*CHECK, "--data", stage.directory)[0] == 0
+
+
+def test_lists_of_hosts_may_have_spaces(stage):
+    cluster = start_http(stage, http_host="a.example, b.example.")
+    for host, status in [("a.example.", 200), ("b.example", 200), ("c.example", 421)]:
+        assert Caller(cluster.nodes[1].http_address).ask("GET", API + "leases", Host=host)[0] == status
+    folder = create(stage, "certs", "--nodes", "a.example, b.example", "--host", "c.example, d.example")
+    assert "DNS:d.example" in processes.run(f"openssl x509 -text -in {folder}/node-b.example/tls.crt".split(), 10)[1]
+
+
+@pytest.mark.parametrize("entry", ["http://b.example", "b.example:80", "b c", "*.example", ""])
+def test_http_host_that_cannot_match_is_refused(binary, entry):
+    assert f"not '{entry}'" in refusal(CommandLine(binary, ""), *CHECK, "--http-host", f"a.example,{entry}")
+
+
+def test_node_accepts_64_authorities(stage):
+    folder = f"{create(stage, 'certs')}/node-127.0.0.1"
+    path, line = pathlib.Path(folder, "ca.crt"), CommandLine(stage.binary, "")
+    own, other = path.read_text(), pathlib.Path(create(stage, "other"), "ca.crt").read_text()
+    words = (*CHECK, "--data", stage.directory, "--tls", folder)
+    path.write_text(other * 63 + own)
+    assert line.run(*words)[0] == 0
+    path.write_text(other * 64 + own)
+    assert "65 certificates, and a server accepts at most 64" in line.failure(78, "certificate_invalid", *words)["message"]
+
+
+def test_json_body_may_have_a_byte_order_mark(stage):
+    url = f"http://{start_http(stage).nodes[1].http_address}{API}acquire"
+    assert '"token"' in processes.run(["curl", "-s", "--noproxy", "*", "--data-binary", '\ufeff{"name": "a"}', url], 10)[1]
+
+
+def test_empty_path_of_the_audit_log_is_refused(binary):
+    assert "--audit needs a file" in refusal(CommandLine(binary, ""), *CHECK, "--audit", "")
+
+
+def test_system_error_names_its_path(admin):
+    assert "/proc/leasehold-" in shell(admin, "TMPDIR=/proc leasehold run a --record -- true").stderr
+
+
+def test_compressed_backup_and_encrypted_key_are_explained(stage, admin):
+    path = pathlib.Path(stage.directory, "backup")
+    admin.value(None, "backup", "save", str(path))
+    path.write_bytes(gzip.compress(path.read_bytes()))
+    assert "compressed" in admin.failure(65, "corrupt", "backup", "inspect", str(path))["message"]
+    folder = create(stage, "locked")
+    assert processes.run(f"openssl pkcs8 -topk8 -passout pass:abcd -in {folder}/ca.key -out {folder}/key".split(), 10)[0] == 0
+    shutil.move(f"{folder}/key", f"{folder}/ca.key")
+    message = admin.failure(78, "certificate_invalid", "cert", "client", folder, "worker")["message"]
+    assert f"{folder}/ca.key" in message and "encrypted" in message
+
+
+@pytest.mark.parametrize("key", ["note", "by"])
+def test_revocation_with_a_line_break_names_the_text(stage, key):
+    cluster = start_http(stage)
+    line = CommandLine(stage.binary, cluster.endpoints)
+    line.value(None, "acquire", "a")
+    assert f"--{key} takes up to 255 bytes without line breaks" in refusal(line, "revoke", "a", f"--{key}", "a\nb")
+    body = f'{{"name": "a", "{key}": "a\\tb"}}'
+    url = f"http://{cluster.nodes[1].http_address}{API}revoke"
+    assert f"'{key}' takes up to 255 bytes" in processes.run(["curl", "-s", "--noproxy", "*", "-d", body, url], 10)[1]
+
+
+def test_quota_beyond_the_limit_is_refused_without_waiting(stage):
+    cluster = Cluster(stage, "quotas", nodes=1)
+    cluster.start()
+    line = CommandLine(stage.binary, cluster.endpoints)
+    for number in range(64):
+        line.value(None, "quota", "set", f"{number}/", "1")
+    assert "already 64 quotas" in line.run("quota", "set", "last/", "1", "--timeout", "1h")[2]
+    line.value(None, "quota", "set", "0/", "2")

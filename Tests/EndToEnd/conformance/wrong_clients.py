@@ -424,7 +424,7 @@ WRONG_CLIENTS = [
         "rule20_reads_the_credential_once",
         "rule20_holder_keeps_its_lease_when_its_credential_is_replaced",
         "was lost",
-        [("_transport.py", "def _read_credential(", "@functools.cache\ndef _read_credential(")],
+        [("_transport.py", "    def read_credential(", "    @functools.cache\n    def read_credential(")],
     ),
     WrongClient(
         "rule20_reads_the_certificate_once",
@@ -456,7 +456,7 @@ WRONG_CLIENTS = [
         "a wrong CA: the code is",
         [
             (
-                "_transport.py",
+                "_identity_files.py",
                 "context.verify_flags |= 0x80000",
                 "context.check_hostname, context.verify_mode = False, ssl.CERT_NONE",
             )

@@ -18,6 +18,8 @@ import (
 
 const (
 	maxCredentialBytes = 4096
+	maxPEMBytes        = 1 << 20
+	byteOrderMark      = "\uFEFF"
 	// How every credential begins, and its length.
 	secretPrefix, secretLength = "leasehold_", 53
 	// fileWarningInterval is the least time between two warnings about the credential, or about the certificates.
@@ -97,16 +99,14 @@ func (l *lastGood[T]) load() (T, *Error) {
 }
 
 func readCredential(path string) (string, *Error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", fileError("the credential", err)
-	}
-	defer file.Close()
-	content, err := io.ReadAll(io.LimitReader(file, maxCredentialBytes))
-	if err != nil {
-		return "", fileError("the credential", err)
+	content, failure := readFile("the credential", path, maxCredentialBytes)
+	if failure != nil {
+		return "", failure
 	}
 	credential := strings.TrimSpace(string(content))
+	if strings.IndexAny(credential, `"'`) == 0 {
+		return "", newError(ErrCertificateInvalid, "the credential in %s is in quotes; remove them", path)
+	}
 	if credential == "" || strings.ContainsFunc(credential, func(r rune) bool { return r < '!' || r > '~' }) {
 		return "", newError(ErrCertificateInvalid, "%s does not contain a credential", path)
 	}
@@ -146,7 +146,8 @@ func loadTLSConfig(folder string, needsCertificate bool) (*tls.Config, *Error) {
 	}
 	certificate, err := tls.X509KeyPair(chain, key)
 	if err != nil {
-		return nil, fileError(certificatePath+" with its key", err)
+		return nil, newError(ErrCertificateInvalid,
+			"cannot use %s with its key: %v; tls.key must be its key, and not encrypted", certificatePath, err)
 	}
 	// With the field Certificates, a certificate of another authority would be left out without a word.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
@@ -157,14 +158,36 @@ func loadTLSConfig(folder string, needsCertificate bool) (*tls.Config, *Error) {
 
 // readPEM refuses a file that ends within a block. The parsers would use the blocks before it.
 func readPEM(what, path string) ([]byte, *Error) {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fileError(what, err)
+	content, failure := readFile(what, path, maxPEMBytes)
+	if failure != nil {
+		return nil, failure
 	}
 	if bytes.Count(content, []byte("-----BEGIN ")) != len(pemEndPattern.FindAll(content, -1)) {
 		return nil, newError(ErrCertificateInvalid, "%s is incomplete", path)
 	}
 	return content, nil
+}
+
+// readFile reads a file to its end, and drops byte order marks. A bundle can have one before each certificate.
+func readFile(what, path string, maxBytes int) ([]byte, *Error) {
+	// Opening a named pipe would wait for its writer.
+	if info, err := os.Stat(path); err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 {
+		return nil, newError(ErrCertificateInvalid,
+			"%s is read again later to notice changes, so it cannot be a pipe; save it in a file", path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, fileError(what, err)
+	}
+	defer file.Close()
+	content, err := io.ReadAll(io.LimitReader(file, int64(maxBytes)+1))
+	if err != nil {
+		return nil, fileError(what, err)
+	}
+	if len(content) > maxBytes {
+		return nil, newError(ErrCertificateInvalid, "%s exceeds the limit of %d KiB", path, maxBytes>>10)
+	}
+	return bytes.ReplaceAll(content, []byte(byteOrderMark), nil), nil
 }
 
 func fileError(what string, err error) *Error {

@@ -16,6 +16,7 @@ _NODE = re.compile(r"([\w.-]{1,253}|\[\w*:[\w.:%-]*\])(?::([1-9]\d{0,4}))?(?::([
 #: Kubernetes sets variables with the word PORT or SERVICE for each service.
 _KNOWN_VARIABLE = re.compile(r"LEASEHOLD_(TLS|CREDENTIAL_FILE|OPENSSL|SERVE_.*|(.*_)?(PORT|SERVICE)(_.*)?)")
 _MAX_PORT = 65535
+_MAX_ENDPOINTS = 32
 _DEFAULT_CLIENT_PORT = 7401
 #: By default, the HTTP port of a node is this much above its client port.
 _HTTP_PORT_OFFSET = 200
@@ -50,6 +51,8 @@ def find_endpoints(
     found = [Endpoint(url, endpoints is None, as_written, bool(urls)) for url, as_written in chosen.items()]
     if not found:
         raise ValueError("no endpoint serves HTTP: give a node as HOST[:PORT[:HTTP_PORT]], or a URL")
+    if len(found) > _MAX_ENDPOINTS:
+        raise ValueError(f"there are {len(found)} endpoints; give at most {_MAX_ENDPOINTS}")
     for endpoint in found:
         if has_tls and not endpoint.is_encrypted:
             raise ValueError(

@@ -8,13 +8,12 @@ import functools
 import math
 import os
 import random
-import re
 import select
 import socket
 import ssl
 from typing import Any, Callable, NamedTuple
 
-from . import _system
+from . import _identity_files, _system
 from ._core.addresses import Address, AddressBook, Origin
 from ._core.errors import LeaseholdError, http_port_error, silence_error, tls_advice, wrong_port_error
 from ._core.http import Endpoint, ResponseParser
@@ -35,8 +34,6 @@ _FALLBACK_DELAY = 0.25
 _READS_PER_TURN = 16
 #: The least seconds between two warnings about the same credential file or certificate folder.
 _FILE_WARNING_INTERVAL = 60.0
-#: How every credential begins, and its length.
-_SECRET_PREFIX, _SECRET_LENGTH = b"leasehold_", 53
 
 #: How OpenSSL reports a server without TLS. A node answers the handshake with the alert "insufficient security".
 _PLAINTEXT_REASONS = (
@@ -76,7 +73,7 @@ class _IdentityReader:
 
     def read_credential(self, path: str) -> str:
         try:
-            self._credentials[path] = _read_credential(path)
+            self._credentials[path] = _identity_files.read_credential(path)
         except LeaseholdError as error:
             if path not in self._credentials:
                 raise
@@ -87,7 +84,7 @@ class _IdentityReader:
         # A certificate that has disappeared is being replaced. Without it, the nodes would refuse the client.
         has_certificate = folder in self._folders_with_certificate or os.path.exists(os.path.join(folder, "tls.crt"))
         try:
-            self._contexts[folder] = _load_context(folder, has_certificate)
+            self._contexts[folder] = _identity_files.load_context(folder, has_certificate)
             if has_certificate:
                 self._folders_with_certificate.add(folder)
         except LeaseholdError as error:
@@ -128,6 +125,8 @@ class _Exchange:
         self.dials: list[_Connection] = []
         self.is_refused = False
         self.context: ssl.SSLContext | None = None
+        #: The name that the certificate must have. OpenSSL compares a last dot like any other character.
+        self.server_name = endpoint.host.removesuffix(".")
         self.connection: _Connection | None = None
 
 
@@ -289,7 +288,7 @@ class Transport:
             self._find_addresses(exchange, None)
 
     def _load_default_context(self) -> ssl.SSLContext:
-        self._default_context = self._default_context or _create_context()
+        self._default_context = self._default_context or _identity_files.create_context()
         return self._default_context
 
     def _find_addresses(self, exchange: _Exchange, context: ssl.SSLContext | None) -> None:
@@ -362,7 +361,7 @@ class Transport:
         self._stop_dialing(exchange)
         if exchange.context:
             connection.stream = exchange.context.wrap_socket(
-                connection.stream, server_hostname=exchange.endpoint.host, do_handshake_on_connect=False
+                connection.stream, server_hostname=exchange.server_name, do_handshake_on_connect=False
             )
 
     def _stop_dialing(self, exchange: _Exchange) -> None:
@@ -422,6 +421,13 @@ class Transport:
         if connection in exchange.dials:
             exchange.dials.remove(connection)
             self._close(connection)
+        is_mismatch = isinstance(failure, ssl.SSLCertVerificationError) and failure.verify_code in _NAME_MISMATCH_CODES
+        if connection and is_mismatch and exchange.server_name != exchange.endpoint.host:
+            # The name in the certificate may have the last dot too.
+            self._close(connection)
+            exchange.server_name = exchange.endpoint.host
+            exchange.connection = None
+            exchange.addresses = [connection.address]
         exchange.is_refused |= isinstance(failure, ConnectionRefusedError)
         if exchange.addresses:
             return self._dial(exchange)
@@ -530,56 +536,3 @@ def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> Lease
     if is_handshake:
         what += " during the TLS handshake; check that it uses TLS"
     return LeaseholdError("unreachable", f"{endpoint} {what}")
-
-
-def _file_error(path: str, failure: Exception | None, expected: str) -> LeaseholdError:
-    if type(failure) is OSError and failure.errno in (errno.EMFILE, errno.ENFILE):
-        return LeaseholdError("unreachable", f"{path} was not read, because too many files are open")
-    if isinstance(failure, FileNotFoundError):
-        problem = "does not exist"
-    elif isinstance(failure, PermissionError):
-        problem = "is not readable for this user"
-    else:
-        problem = f"does not contain {expected}"
-    return LeaseholdError("certificate_invalid", f"{path} {problem}")
-
-
-def _read_credential(path: str) -> str:
-    try:
-        with open(path, "rb") as file:
-            credential = file.read(4096).strip()
-    except OSError as failure:
-        raise _file_error(path, failure, "a credential") from None
-    if not re.fullmatch(rb"[!-~]+", credential):
-        raise _file_error(path, None, "a credential")
-    if len(credential) < _SECRET_LENGTH and _SECRET_PREFIX.startswith(credential[: len(_SECRET_PREFIX)]):
-        raise _file_error(path, None, "a complete credential")
-    return credential.decode()
-
-
-def _create_context(authority: str | None = None) -> ssl.SSLContext:
-    context = ssl.create_default_context(cafile=authority)
-    # The other ports of a node then refuse the handshake.
-    context.set_alpn_protocols(["http/1.1"])
-    return context
-
-
-def _load_context(folder: str, has_certificate: bool) -> ssl.SSLContext:
-    authority, certificate, key = (os.path.join(folder, name) for name in ("ca.crt", "tls.crt", "tls.key"))
-    try:
-        context = _create_context(authority)
-    except OSError as failure:
-        raise _file_error(authority, failure, "a certificate") from None
-    # The CA may be an intermediate. This is `ssl.VERIFY_X509_PARTIAL_CHAIN`, which Python 3.9 lacks.
-    context.verify_flags |= 0x80000
-    try:
-        if has_certificate:
-            # Without a password, OpenSSL would ask for one at the terminal.
-            context.load_cert_chain(certificate, key, password="")
-    except OSError as failure:
-        # OpenSSL does not say which of the two files is unusable.
-        for path in (certificate, key):
-            if not os.access(path, os.R_OK):
-                raise _file_error(path, failure, "a certificate or a key") from None
-        raise _file_error(key, failure, f"the unencrypted key of {certificate}, or that file is incomplete") from None
-    return context

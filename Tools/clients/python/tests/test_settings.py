@@ -42,6 +42,13 @@ def test_known_and_empty_variables_allow_the_default():
     )
 
 
+def test_client_has_at_most_32_endpoints():
+    names = [f"n{number}" for number in range(33)]
+    assert len(find_endpoints(names[:32], False, {})) == 32
+    with pytest.raises(ValueError, match="at most 32"):
+        find_endpoints(names, False, {})
+
+
 def test_endpoint_counts_once():
     assert urls("a,a:7401:7601", "") == "http://a:7601"
 

@@ -2,8 +2,8 @@
 //
 // The reads are synchronous. Asynchronous ones share a thread pool with the application, which could delay a renewal.
 
-import { createPrivateKey, X509Certificate } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
+import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { LeaseholdError } from "./errors.js";
@@ -14,6 +14,8 @@ import { doNothing } from "./signals.js";
 /** How every credential begins, and its length. */
 const SECRET_PREFIX = "leasehold_";
 const SECRET_LENGTH = 53;
+const MAX_CREDENTIAL_BYTES = 4096;
+const MAX_PEM_BYTES = 1 << 20;
 /** The least time between two warnings about the credential, or about the certificates. */
 const WARNING_INTERVAL_MS = 60_000;
 
@@ -21,17 +23,34 @@ function unusable(path: string, problem: string): LeaseholdError {
   return new LeaseholdError("certificate_invalid", `cannot use ${path}: ${problem}`);
 }
 
-function read(path: string): string {
+/** Reads a file to its end, and drops byte order marks. A bundle can have one before each certificate. */
+function read(path: string, maxBytes: number): string {
+  let descriptor: number | undefined;
   try {
-    return readFileSync(path, "utf8");
+    // Opening a named pipe would block the event loop until it has a writer.
+    const status = statSync(path);
+    if (status.isFIFO() || status.isSocket()) {
+      throw new Error("it is read again later to notice changes, so it cannot be a pipe; save it in a file");
+    }
+    descriptor = openSync(path, "r");
+    const buffer = new Uint8Array(maxBytes + 1);
+    let length = 0;
+    while (length <= maxBytes) {
+      const count = readSync(descriptor, buffer, length, buffer.length - length, null);
+      if (count === 0) return new TextDecoder().decode(buffer.subarray(0, length)).replaceAll("\uFEFF", "");
+      length += count;
+    }
+    throw new Error(`it exceeds the limit of ${maxBytes >> 10} KiB`);
   } catch (error) {
     throw unusable(path, messageOf(error));
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
   }
 }
 
 /** Refuses a file that is empty, or ends within a block. Node.js would ignore the file, or that block. */
 function readPEM(path: string, what: string): string {
-  const text = read(path);
+  const text = read(path, MAX_PEM_BYTES);
   const count = (marker: RegExp) => text.match(marker)?.length ?? 0;
   if (!text.includes(`${what.toUpperCase()}-----`)) throw unusable(path, `it contains no ${what}`);
   if (count(/-----BEGIN /g) !== count(/-----END [\w ]+-----/g)) throw unusable(path, "it is incomplete");
@@ -39,8 +58,9 @@ function readPEM(path: string, what: string): string {
 }
 
 function readCredential(path: string): string {
-  const credential = read(path).trim();
-  if (!/^[!-~]{1,4096}$/.test(credential)) throw unusable(path, "it must contain one credential");
+  const credential = read(path, MAX_CREDENTIAL_BYTES).trim();
+  if (/^["']/.test(credential)) throw unusable(path, "the credential is in quotes; remove them");
+  if (!/^[!-~]+$/.test(credential)) throw unusable(path, "it must contain one credential");
   const beginsLikeSecret = SECRET_PREFIX.startsWith(credential.slice(0, SECRET_PREFIX.length));
   if (beginsLikeSecret && credential.length < SECRET_LENGTH) throw unusable(path, "the credential is incomplete");
   return credential;
@@ -54,6 +74,15 @@ interface Certificates {
   readonly context: SecureContext;
 }
 
+function parseKey(key: string): KeyObject {
+  try {
+    return createPrivateKey(key);
+  } catch {
+    // For an encrypted key, OpenSSL says only that it was "interrupted or cancelled".
+    throw new Error("tls.key contains no private key without a passphrase");
+  }
+}
+
 function readCertificates(folder: string, last: Certificates | undefined): Certificates {
   const file = (name: string) => join(folder, name);
   const ca = readPEM(file("ca.crt"), "certificate");
@@ -64,7 +93,7 @@ function readCertificates(folder: string, last: Certificates | undefined): Certi
   if (last && last.ca === ca && last.cert === cert && last.key === key) return last;
   try {
     // The context notices a wrong key only if it has the same algorithm as the right one.
-    if (cert && key && !new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
+    if (cert && key && !new X509Certificate(cert).checkPrivateKey(parseKey(key))) {
       throw new Error("tls.key is not the key of tls.crt");
     }
     // `ca.crt` can have only an intermediate authority. To add its root would widen the trust.

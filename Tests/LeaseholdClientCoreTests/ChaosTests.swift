@@ -321,11 +321,15 @@ private struct World {
                 checkToken()
             case .get:
                 ReadMetadata(index: LogIndex(index)).encode(into: &scratch)
-                machine.encodeLease(named: try GetRequest(decoding: request.body).name, into: &scratch)
+                var details: [UInt8]?
+                machine.encodeLease(
+                    named: try GetRequest(decoding: request.body).name, into: &scratch, details: &details)
             default:
                 ReadMetadata(index: LogIndex(index)).encode(into: &scratch)
                 let list = try ListRequest(decoding: request.body)
-                machine.encodeList(prefix: list.prefix, after: list.after, limit: list.limit, into: &scratch)
+                var details: [UInt8]?
+                machine.encodeList(
+                    prefix: list.prefix, after: list.after, limit: list.limit, into: &scratch, details: &details)
             }
             _ = FrameWriter.finish(at: start, in: &scratch)
             if isAnswered { answers += scratch }

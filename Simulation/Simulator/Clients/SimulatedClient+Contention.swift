@@ -101,8 +101,9 @@ extension SimulatedClient {
 
     // MARK: Administrators
 
-    /// Occasionally ends another client's claim or changes a quota. Returns whether it did.
+    /// Occasionally ends another client's claim, or changes a quota or a pause. Returns whether it did.
     func performAdministration(_ world: World, _ now: MonotonicTime) -> Bool {
+        if changePause(world, now) { return true }
         guard let contention = workload.contention, contention.administrations + contention.quotas > 0 else {
             return false
         }
@@ -134,6 +135,21 @@ extension SimulatedClient {
         let timeout = random.duration(in: .milliseconds(200)...(.seconds(8)))
         submitRecorded(.forceEnd(expected), .other, world) { core throws(SubmissionError) in
             try core.submit(.forceEnd(expected), timeout: timeout, now: now)
+        }
+        return true
+    }
+
+    /// Every pause ends by itself within seconds, so that a run recovers without an operator.
+    private func changePause(_ world: World, _ now: MonotonicTime) -> Bool {
+        guard let pauses = workload.contention?.pauses, !world.faultEngine.hasStopped else { return false }
+        var random = randomSource(.administration, operationCount | 1 << 40)
+        guard random.below(1_000) < UInt64(pauses) else { return false }
+        let prefix = ContentionPlan.quotaPrefixes[Int(random.below(UInt64(ContentionPlan.quotaPrefixes.count)))]
+        let request = PauseRequest(
+            prefix: prefix, duration: random.duration(in: .seconds(1)...(.seconds(4))), by: label, note: "maintenance")
+        let resumes = random.chance(1, in: 3)
+        submit("\(resumes ? "resume" : "pause") \(prefix)", .settingsChange) { core throws(SubmissionError) in
+            try core.submit(resumes ? .resume(prefix: prefix) : .pause(request), timeout: .seconds(5), now: now)
         }
         return true
     }

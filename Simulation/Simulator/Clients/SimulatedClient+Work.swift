@@ -242,7 +242,8 @@ extension SimulatedClient {
         lapsedRegistrations.removeAll { $0.claim == claim.id }
         let timeout = randomTimeout()
         submitRecorded(.release(claim), .other, world) { core throws(SubmissionError) in
-            try core.release(claim, timeout: timeout, now: now)
+            try core.release(
+                claim, failureReason: claim.id.rawValue % 3 == 0 ? "exit status 3" : "", timeout: timeout, now: now)
         }
     }
 

@@ -25,6 +25,9 @@ package struct ContentionPlan: Codable, Hashable, Sendable {
     /// Of 1,000 operations, how many set or remove a quota.
     package var quotas = 0
 
+    /// Of 1,000 operations, how many pause or resume a prefix.
+    package var pauses: Int?
+
     /// Percentage of acquires of exclusive leases that are runs of a scheduled job.
     package var oncePer: Int?
 
@@ -58,6 +61,7 @@ package struct ContentionPlan: Codable, Hashable, Sendable {
             RangeCheck("work.contention.administrations", administrations, 0...1_000),
             RangeCheck("work.contention.budgets", budgets, 0...100),
             RangeCheck("work.contention.quotas", quotas, 0...1_000),
+            RangeCheck("work.contention.pauses", pauses ?? 0, 0...1_000),
             RangeCheck("work.contention.oncePer", oncePer ?? 0, 0...100),
             RangeCheck("work.contention.mixedCapacities", mixedCapacities ?? 0, 0...100),
         ] + capacities.map { RangeCheck("work.contention.capacities", $0, 0...1_000) }
@@ -91,6 +95,7 @@ extension Plan {
         if choices.below(2, .plan, 91) == 0 { contention.oncePer = 10 + Int(choices.below(70, .plan, 92)) }
         var mixture = choices.randomSource(.plan, 3_602)
         if mixture.chance(1, in: 3) { contention.mixedCapacities = mixture.integer(in: 20...100) }
+        if mixture.chance(1, in: 3) { contention.pauses = mixture.integer(in: 5...30) }
         work.contention = contention
     }
 }

@@ -492,6 +492,10 @@ extension PlantedBug {
             Trial(
                 [.linearizability, .readsAreCurrent], "swarm", seeds: 500,
                 "the success of a forced run satisfies scheduled runs")
+        case .waiterGrantedDuringPause:
+            Trial(
+                [.linearizability, .readsAreCurrent], "swarm", seeds: 500,
+                "a pause does not hold back the waiters of a lease")
         case .doneJobEvicted:
             Trial(
                 [.linearizability, .readsAreCurrent], "swarm", seeds: 500,

@@ -12,6 +12,9 @@ package import LeaseholdBase
 ///
 /// The extension never changes what a command does. That of an acquire or a renewal begins with the number of its first
 /// claims whose records the answer should have (2 bytes). The rest is skipped.
+///
+/// A release with a ``failureReason`` has format 2, and ends with that text after a one-byte length. A cluster at level 1
+/// refuses it as not supported, and the client then repeats the release without the reason.
 package struct Command: Hashable, Sendable {
     /// What a command does. ``CommandTraits`` states how each operation is treated.
     package enum Operation: Hashable, Sendable {
@@ -49,10 +52,15 @@ package struct Command: Hashable, Sendable {
         /// Keeps a restored cluster in its quarantine for a few seconds, because another cluster is alive. If it may
         /// have granted leases, the whole quarantine begins again. Only a leader proposes it. Encoded as one byte.
         case holdQuarantine(restarts: Bool)
+        /// Grants no lease under a prefix. Holders keep their leases, and waiters their positions.
+        case pause(PauseRequest)
+        /// Ends the pause of exactly this prefix. Encoded as the prefix with a two-byte length.
+        case resume(prefix: String)
     }
 
-    /// The format version that this build reads and writes.
+    /// The format version of a command without a ``failureReason``.
     package static let format: UInt8 = 1
+    static let formatWithReason: UInt8 = 2
 
     /// Identifies the request. Not encoded for an operation that is not deduplicated.
     package var header: RequestHeader
@@ -60,6 +68,9 @@ package struct Command: Hashable, Sendable {
     /// The credential with which an acquire that may wait has arrived, or zero. The leader adds it, and it may differ
     /// between the attempts of a request.
     package var credential = CredentialID(0)
+    /// Why the work under the claim has failed, or empty. Only a release and a write of a record can have a reason, and
+    /// the attempts of a request may differ in it.
+    package var failureReason = ""
 
     package init(_ header: RequestHeader, _ operation: Operation) {
         self.header = header
@@ -76,13 +87,14 @@ package struct Command: Hashable, Sendable {
         header = RequestHeader(view.header)
         operation = try Operation(view.operation, wantedRecordCount: view.wantedRecordCount)
         credential = view.credential
+        failureReason = Text.string(view.failureReason)
     }
 
     /// Appends the encoded command. Validates nothing: a text, value or list that is too long for its length field is
     /// truncated to the longest that the field can express, which is still over every limit.
     package func encode(into bytes: inout [UInt8]) {
         let (kind, wantedRecordCount) = (operation.kind, operation.wantedRecordCount)
-        bytes.append(Self.format)
+        bytes.append(failureReason.isEmpty ? Self.format : Self.formatWithReason)
         bytes.append(kind.rawValue)
         let extensionBytes: UInt16 = credential.rawValue > 0 ? 10 : wantedRecordCount > 0 ? 2 : 0
         bytes.append(uint16: extensionBytes)
@@ -90,6 +102,31 @@ package struct Command: Hashable, Sendable {
         operation.encode(into: &bytes)
         if extensionBytes > 0 { bytes.append(uint16: UInt16(clamping: wantedRecordCount)) }
         if credential.rawValue > 0 { bytes.append(uint64: credential.rawValue) }
+        guard !failureReason.isEmpty else { return }
+        let reason = failureReason.utf8.prefix(Int(UInt8.max))
+        bytes.append(UInt8(reason.count))
+        bytes.append(contentsOf: reason)
+    }
+
+    /// Makes any text a valid ``failureReason``: it replaces control characters by spaces, and cuts a long text after a
+    /// whole character.
+    package static func failureReason(from text: String) -> String {
+        var reason = ""
+        for scalar in text.unicodeScalars {
+            guard reason.utf8.count + UTF8.width(scalar) <= Limits.failureReasonBytes else { break }
+            reason.unicodeScalars.append(String(scalar).withBytes { $0.isPrintableText } ? scalar : " ")
+        }
+        return reason
+    }
+
+    /// Removes the ``failureReason`` from an encoded command. The command stays the same request.
+    package static func removeFailureReason(from bytes: inout [UInt8]) {
+        guard bytes[0] == formatWithReason, let count = unsafe try? CommandView(bytes.span.bytes).reasonFieldBytes
+        else {
+            return
+        }
+        bytes.removeLast(count)
+        bytes[0] = format
     }
 
     /// Returns an encoded command with a ``credential``. Nil unless it is an acquire that may wait.
@@ -133,6 +170,8 @@ extension Command.Operation {
         case .writeRecord: .writeRecord
         case .forgetJob: .forgetJob
         case .holdQuarantine: .holdQuarantine
+        case .pause: .pause
+        case .resume: .resume
         }
     }
 
@@ -164,7 +203,8 @@ extension Command.Operation {
         case .changeRights(let change): change.encode(into: &bytes)
         case .changeCredentials(let change): change.encode(into: &bytes)
         case .writeRecord(let write): write.encode(into: &bytes)
-        case .forgetJob(let name): bytes.append(prefixedText: name)
+        case .pause(let request): request.encode(into: &bytes)
+        case .forgetJob(let name), .resume(let name): bytes.append(prefixedText: name)
         case .holdQuarantine(let restarts): bytes.append(restarts ? 1 : 0)
         }
     }
@@ -187,6 +227,8 @@ extension Command.Operation {
         case .writeRecord(let write): self = .writeRecord(RecordWrite(write))
         case .forgetJob(let job): self = .forgetJob(name: Text.string(job.name))
         case .holdQuarantine(let restarts): self = .holdQuarantine(restarts: restarts)
+        case .pause(let request): self = .pause(PauseRequest(request))
+        case .resume(let subject): self = .resume(prefix: Text.string(subject.name))
         }
     }
 }

@@ -18,6 +18,8 @@ package enum CommandKind: UInt8, Sendable, CaseIterable {
     case writeRecord = 15
     case forgetJob = 16
     case holdQuarantine = 17
+    case pause = 18
+    case resume = 19
 
     /// Reads the kind of an encoded command. Nil if it is unknown.
     package init?(ofEncoded command: RawSpan) {
@@ -96,6 +98,7 @@ package struct CommandTraits: Sendable {
         case .writeRecord: self.init(action.renewsOrReleases ? .urgent : .normal, .toName(.hold), .always)
         case .forceEnd: self.init(.normal, .toClaim(.manage), .ifRoom)
         case .forgetJob: self.init(.normal, .toName(.manage), .always)
+        case .pause, .resume: self.init(.normal, .toName(.manage), .withReserve, level: 2)
         case .settings, .holdQuarantine: self.init(.normal, .administer, .withReserve)
         case .quota, .endQuarantine: self.init(.normal, .administer, .always)
         case .changeRights: self.init(.urgent, .administratorCertificate, .withReserve)

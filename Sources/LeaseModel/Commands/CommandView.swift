@@ -14,6 +14,10 @@ package struct CommandView: ~Escapable {
     package let wantedRecordCount: Int
     /// See ``Command/credential``.
     package let credential: CredentialID
+    /// See ``Command/failureReason``. Empty if the command has none, or an invalid one.
+    package let failureReason: RawSpan
+    /// The size of the reason with its length. Zero in format 1.
+    let reasonFieldBytes: Int
 
     /// Reads a command.
     ///
@@ -23,9 +27,11 @@ package struct CommandView: ~Escapable {
     @_lifetime(copy bytes)
     package init(_ bytes: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(bytes)
-        guard try reader.byte() == Command.format, let kind = CommandKind(rawValue: try reader.byte()) else {
-            throw .unsupported
-        }
+        let format = try reader.byte()
+        let hasReason = format == Command.formatWithReason
+        guard format == Command.format || hasReason, let kind = CommandKind(rawValue: try reader.byte()),
+            !hasReason || kind == .release || kind == .writeRecord
+        else { throw .unsupported }
         let extensionBytes = Int(try reader.uint16())
         guard extensionBytes <= reader.remaining else { throw .truncated }
         guard extensionBytes <= Limits.extensionBytes else { throw .invalid }
@@ -34,7 +40,11 @@ package struct CommandView: ~Escapable {
         let operation = try OperationView(kind, &reader)
         let content = bytes.extracting(start..<reader.offset)
         let fields = try reader.slice(extensionBytes)
+        reasonFieldBytes = reader.remaining
+        let reason = try reader.slice(hasReason ? Int(try reader.byte()) : 0)
         try reader.expectEnd()
+        let isReasonValid = !hasReason || (reason.byteCount <= Limits.failureReasonBytes && reason.isPrintableText)
+        failureReason = isReasonValid ? reason : reason.extracting(first: 0)
         self.kind = kind
         traits =
             if case .writeRecord(let write) = operation { CommandTraits(kind, write.action) } else {
@@ -68,6 +78,7 @@ package struct CommandView: ~Escapable {
     package func validationError(under settings: Settings, knownLevel: UInt64 = Settings.knownLevel) -> LeaseError? {
         if kind.hasHeader, !header.isValid { return .malformed }
         if traits.level > settings.level { return .notSupported }
+        if reasonFieldBytes > 0, !settings.hasLevel2 { return .notSupported }
         return switch operation {
         case .acquire(let acquire): acquire.validationError(under: settings) ?? acquire.name.reservedNameError
         case .renew(let renewals): renewals.count <= Limits.claimsPerRenewal ? nil : .malformed
@@ -85,6 +96,8 @@ package struct CommandView: ~Escapable {
         case .changeCredentials(let change): change.validationError
         case .writeRecord(let write): write.validationError(under: settings)
         case .forgetJob(let job): job.name.leaseNameError
+        case .pause(let request): request.validationError
+        case .resume(let subject): subject.name.leaseNameError
         }
     }
 }
@@ -108,6 +121,9 @@ package enum OperationView: ~Escapable {
     /// The view has only a name.
     case forgetJob(ClaimView)
     case holdQuarantine(restarts: Bool)
+    case pause(PauseRequestView)
+    /// The view has only a name, which is the prefix.
+    case resume(ClaimView)
 
     @_lifetime(copy reader)
     fileprivate init(_ kind: CommandKind, _ reader: inout ByteReader) throws(ByteDecodingError) {
@@ -128,6 +144,8 @@ package enum OperationView: ~Escapable {
         case .changeCredentials: self = .changeCredentials(try CredentialChangeView(&reader))
         case .writeRecord: self = .writeRecord(try RecordWriteView(&reader))
         case .forgetJob: self = .forgetJob(ClaimView(name: try reader.slice(Int(try reader.uint16()))))
+        case .pause: self = .pause(try PauseRequestView(&reader))
+        case .resume: self = .resume(ClaimView(name: try reader.slice(Int(try reader.uint16()))))
         }
     }
 
@@ -147,6 +165,8 @@ package enum OperationView: ~Escapable {
             case .complete(let claim): claim
             case .writeRecord(let write): write.claim
             case .forgetJob(let job): job
+            case .pause(let request): ClaimView(name: request.prefix)
+            case .resume(let subject): subject
             default: ClaimView(name: RawSpan())
             }
         }

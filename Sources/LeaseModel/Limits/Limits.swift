@@ -64,6 +64,11 @@ package enum Limits {
     package static let storedNoteTextBytes = 2 * noteBytes + 2
     /// The maximum size of a stored note.
     package static let storedNoteBytes = 2 + 8 + 1 + noteBytes + storedNoteTextBytes
+    /// The reason of a failed release has up to 128 bytes of UTF-8 without control characters. Clients shorten a longer
+    /// one, and nodes ignore an invalid one.
+    package static let failureReasonBytes = 128
+    /// The maximum size of encoded ``EndDetails``.
+    package static let endDetailsBytes = 2 + occurrenceBytes + 2 + failureReasonBytes + storedNoteBytes
     /// A view of a lease has up to 1,000 holders. The next page continues after the last one.
     package static let holdersPerView = 1_000
     /// A view of a lease has the lock-delays of its 100 oldest claims.
@@ -79,8 +84,14 @@ package enum Limits {
     /// A view of a lease ends with the holder that exceeds this size, so that a view with long values fits into a
     /// frame.
     package static let viewBytes = 256 << 10
+    /// A read of past tenures ends with the one that exceeds this size, so that it fits into a frame.
+    package static let historyBytes = 960 << 10
     /// There are up to 64 quotas, otherwise ``LeaseError/overloaded``.
     package static let quotas = 64
+    /// There are up to 64 pauses, otherwise ``LeaseError/overloaded``.
+    package static let pauses = 64
+    /// The range of the duration of a pause that has one, otherwise ``LeaseError/malformed``.
+    package static let pauseDuration: ClosedRange<Nanoseconds> = .seconds(1)...(.seconds(366 * 86_400))
     /// There are up to 1,000 rules with 64 KiB of text, of which 64 match one identity, otherwise
     /// ``LeaseError/malformed``.
     package static let rules = 1_000
@@ -105,8 +116,10 @@ package enum Limits {
     package static let jobPeriod: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(366 * 86_400))
     /// The maximum length of ``JobRequest/occurrence``, otherwise ``LeaseError/malformed``.
     package static let occurrenceBytes = 64
-    /// How many completed occurrences a job remembers, and how many that have only failed. It forgets the oldest.
+    /// How many completed occurrences a job remembers in full, and how many that have only failed.
     package static let occurrencesPerJob = 8
+    /// How many older completed occurrences a job remembers as hashes, from level 2 on. It forgets the oldest.
+    package static let hashedOccurrencesPerJob = 400
     /// The range within which settings can limit TTLs. The upper bound also applies to lock-delays and to the grace
     /// period of a revocation, otherwise ``LeaseError/malformed``.
     package static let ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(86_400))

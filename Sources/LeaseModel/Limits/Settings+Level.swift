@@ -8,14 +8,22 @@ package import LeaseholdBase
 /// administrator can raise it like another setting. Until then, new commands are refused with
 /// ``LeaseError/notSupported``, and nodes can return to the older version.
 ///
-/// Level 1 is the only one so far. Tests and the simulator give nodes a higher, artificial one.
+/// | Level | Version | Adds |
+/// |---|---|---|
+/// | 1 | 0.1.0 | |
+/// | 2 | 0.2.0 | pauses; ``EndDetails``; the time at which a waiter was queued; a job's older and unrepaired occurrences |
+///
+/// Tests and the simulator also give nodes a higher, artificial level.
 ///
 /// A node stops when it meets a level that it does not support, in the log or in a snapshot: applying the entry would
 /// make its state diverge. So nodes can be upgraded one by one, in any order. A node that is down for good holds the
 /// level back until it is removed. After the level has been raised, nodes cannot be downgraded.
 extension Settings {
     /// The highest level that this build supports.
-    package static let knownLevel: UInt64 = 1
+    package static let knownLevel: UInt64 = 2
+
+    /// Whether the cluster uses what level 2 adds.
+    package var hasLevel2: Bool { level >= 2 }
 }
 
 extension ClientInstance {

@@ -20,11 +20,15 @@ package enum StateWeight {
         768 + 2 * nameBytes + ownerBytes + contentBytes
     }
 
-    /// A scheduled job, with all its occurrences and the longest labels. So a job never grows into the reserve. The
-    /// claim of a run counts this in advance, so that its result always has room.
+    /// A scheduled job with all its occurrences. The weight is fixed, so a job never grows into the reserve. The claim
+    /// of a run counts it in advance, so that its result always has room.
+    ///
+    /// The weight is the same at all levels, because a higher one would make a cluster refuse jobs when its level is
+    /// raised. It covers all hashed occurrences with labels of ordinary length. With the longest labels, occurrences and
+    /// notes, a job takes up to twice as much.
     @inlinable package static func job(nameBytes: Int, ownerBytes: Int) -> Int { 6_400 + nameBytes + ownerBytes }
 
-    /// A past tenure. The text is its name, label, identity and note.
+    /// A past tenure. The text is its name, label, identity, note and ``EndDetails``.
     @inlinable package static func tenure(textBytes: Int) -> Int { 160 + padded(textBytes) }
 
     @inlinable package static func endedClaim(noteBytes: Int) -> Int { 64 + padded(noteBytes) }

@@ -25,6 +25,12 @@ package struct Completion: Hashable, Sendable {
         self.endedAt = endedAt
     }
 
+    /// The success of an occurrence that its job remembers only as a hash. Its holder is empty, and its numbers are zero.
+    package init(ofOlder occurrence: String) {
+        self.init(
+            of: occurrence, claimID: ClaimID(0), token: FencingToken(0), holder: "", startedAt: .zero, endedAt: .zero)
+    }
+
     /// Appends the encoded success: claim 8, token 8, started 8, ended 8, label and occurrence with two-byte lengths.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)

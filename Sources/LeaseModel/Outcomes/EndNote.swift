@@ -25,6 +25,18 @@ package indirect enum EndNote: Hashable, Sendable {
     /// The claim that received the lease; zero in other notes.
     package var successor: ClaimID { if case .transferred(let claim) = self { claim } else { ClaimID(0) } }
 
+    /// This note if it is an administrator's, otherwise nil.
+    package var revocation: EndNote? { if case .administrator = self { self } else { nil } }
+
+    /// Names the administrator and the reason, to follow a word such as "revoked".
+    package var attribution: String { " by \(by)" + (note.isEmpty ? "" : ": \(note)") }
+
+    /// Whether a command may name this administrator and this reason.
+    static func isValid(by: RawSpan, note: RawSpan) -> Bool {
+        (1...Limits.noteBytes).contains(by.byteCount) && note.byteCount <= Limits.noteBytes && by.isPrintableText
+            && note.isPrintableText
+    }
+
     /// Why a waiting run of a job may not start. Nil in other notes.
     package var jobRefusal: LeaseError? {
         switch self {

@@ -40,6 +40,8 @@ extension LeaseError {
             "such a budget would allow every request or none, or it counts the holders of the lease itself"
         case .partitionCountMismatch(let current):
             "the group has \(current) partitions: use that count, or stop all its workers before you change it"
+        case .alreadyDone(let completion) where completion.holder.isEmpty:
+            "an earlier run has already completed \(completion.occurrence); skip this run"
         case .alreadyDone(let completion):
             "\(completion.holder) has already completed \(completion.occurrence); skip this run"
         case .attemptsExhausted(let attempts):
@@ -61,11 +63,12 @@ extension LeaseError {
         case .malformed: "the cluster could not decode the request"
         case .settingInvalid: "the setting is out of range or conflicts with another one"
         case .overloaded:
-            "a limit of the cluster is reached, such as the \(Limits.quotas) quotas, or the claims of one lease; for the "
-                + "latter, see leasehold settings list, or try again later"
+            "a limit of the cluster is reached, such as the \(Limits.quotas) quotas or pauses, or the claims of one lease; "
+                + "for the latter, see leasehold settings list, or try again later"
         case .quarantined(let remaining):
             "the cluster was restored from a backup and grants no leases for another \(formatRemaining(remaining)), "
                 + "because clients of the old cluster may still hold some"
+        case .paused(let pause): pause.summary
         case .stateFull(.jobs):
             "the cluster remembers too many jobs: remove some with leasehold job forget, or raise the limit with "
                 + "leasehold settings set state-bytes; the setting jobs limits them too"

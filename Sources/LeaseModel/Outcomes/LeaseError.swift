@@ -32,6 +32,8 @@ package enum LeaseError: Error, Hashable, Sendable {
     /// The cluster was restored from a backup. It grants nothing until every claim that the old cluster may have
     /// granted has expired.
     case quarantined(remaining: Nanoseconds)
+    /// An operator has paused the lease. Of several pauses, this one ends last.
+    indirect case paused(Pause)
     /// The command is malformed, or exceeds a limit that has no error of its own.
     case malformed
     /// A setting is outside its range, or two settings contradict each other.
@@ -115,6 +117,7 @@ package enum LeaseError: Error, Hashable, Sendable {
         case .overloaded: .overloaded
         case .stateFull: .stateFull
         case .quarantined: .quarantined
+        case .paused: .paused
         case .malformed, .settingInvalid: .usage
         case .notWaiting: .transferRefused
         case .transferBlocked: .transferRefused
@@ -137,7 +140,7 @@ package enum LeaseError: Error, Hashable, Sendable {
     package var isAttemptSpecific: Bool {
         switch self {
         case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded,
-            .recordQuotaExceeded, .denied, .stateFull, .unrecognized:
+            .recordQuotaExceeded, .denied, .stateFull, .paused, .unrecognized:
             true
         default: false
         }
@@ -148,6 +151,7 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///
 ///     ttlOutOfRange   minimum 8, maximum 8
 ///     quarantined     remaining time 8
+///     paused          ``Pause``
 ///     held            token 8, remaining time 8, name, label and waiter with a two-byte length each, lock-delay 1
 ///     ended           reason 1, detail length 2, detail
 ///     quotaExceeded   limit 8, prefix with a two-byte length
@@ -194,6 +198,7 @@ extension LeaseError {
             bytes.append(prefixedText: service)
         case .alreadyDone(let completion): completion.encode(into: &bytes)
         case .attemptsExhausted(let attempts): attempts.encode(into: &bytes)
+        case .paused(let pause): pause.encode(into: &bytes)
         case .stateFull(let kind): bytes.append(kind.rawValue)
         case .versionMismatch(let version): bytes.append(uint64: version)
         case .partitionCountMismatch(let count): bytes.append(uint16: UInt16(clamping: count))
@@ -271,6 +276,7 @@ extension LeaseError {
         case 28: self = .transferBlocked
         case 29: self = .stateFull(StateKind(rawValue: try reader.byte()) ?? .leases)
         case 30: self = .attemptsExhausted(try FailedAttempts(decoding: &reader))
+        case 31: self = .paused(try Pause(decoding: &reader))
         default: self = .unrecognized(number: number, errorClass)
         }
     }
@@ -308,6 +314,7 @@ extension LeaseError {
         case .transferBlocked: 28
         case .stateFull: 29
         case .attemptsExhausted: 30
+        case .paused: 31
         }
     }
 }

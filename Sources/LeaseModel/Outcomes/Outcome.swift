@@ -31,6 +31,8 @@ package enum Outcome: Hashable, Sendable {
     case recordWritten(version: UInt64, claim: ClaimID, ClaimStatus)
     /// The cluster no longer knows the scheduled job.
     case jobForgotten(wasKnown: Bool)
+    /// The prefix was paused or resumed. `wasPaused` tells whether exactly this prefix had a pause before.
+    case pauseChanged(wasPaused: Bool)
     /// The command was refused and had no effect.
     case refused(LeaseError)
 }
@@ -72,6 +74,7 @@ package enum Cancellation: Hashable, Sendable {
 ///     14 credential      result 1 (1 created, 2 revoked, 3 unknown, 4 limit reached), index 8 (zero for none)
 ///     15 record written    version 8, claim 8 (zero for none), status
 ///     16 job forgotten     whether it was known 1
+///     17 pause changed     whether it was paused 1
 extension Outcome {
     /// Appends the encoded outcome. `statuses` are the results of a renewal, and ignored for other outcomes.
     package func encode(statuses: Span<ClaimStatus> = Span(), into bytes: inout [UInt8]) {
@@ -126,6 +129,9 @@ extension Outcome {
         case .jobForgotten(let wasKnown):
             bytes.append(16)
             bytes.append(wasKnown ? 1 : 0)
+        case .pauseChanged(let wasPaused):
+            bytes.append(17)
+            bytes.append(wasPaused ? 1 : 0)
         case .refused(let error):
             bytes.append(7)
             error.encode(into: &bytes)
@@ -167,6 +173,7 @@ extension Outcome {
             let (version, claim) = (try reader.uint64(), ClaimID(try reader.uint64()))
             self = .recordWritten(version: version, claim: claim, try ClaimStatus(decoding: &reader))
         case 16: self = .jobForgotten(wasKnown: try reader.byte() != 0)
+        case 17: self = .pauseChanged(wasPaused: try reader.byte() != 0)
         default: throw .unsupported
         }
     }

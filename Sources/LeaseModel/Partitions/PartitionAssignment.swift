@@ -76,6 +76,9 @@ package struct PartitionAssignment: Sendable {
         }
     }
 
+    /// Lets a partition stay with its owner, if it has one.
+    package mutating func keep(_ partition: Int, at owner: Int?) { targets[partition] = owner ?? targets[partition] }
+
     private mutating func countDeclines(_ sets: [PartitionSet]) {
         var atLimit = PartitionSet()
         for set in sets {

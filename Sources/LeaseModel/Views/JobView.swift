@@ -8,9 +8,47 @@ package struct JobRun: Hashable, Sendable {
     package var reason: EndReason
     /// See ``JobTerms/isForced``.
     package var isForced: Bool
+    /// Not part of the encoded run: snapshots and responses have it separately.
+    package var details: EndDetails
 
-    package init(_ tenure: Completion, reason: EndReason, isForced: Bool) {
+    package init(_ tenure: Completion, reason: EndReason, isForced: Bool, details: EndDetails = EndDetails()) {
         (self.tenure, self.reason, self.isForced) = (tenure, reason, isForced)
+        self.details = details
+    }
+}
+
+/// The run of a scheduled job that holds its lease now.
+package struct RunningJob: Hashable, Sendable {
+    package var claimID: ClaimID
+    package var token: FencingToken
+    /// The claim's label.
+    package var holder: String
+    /// See ``JobTerms/isForced``.
+    package var isForced: Bool
+    package var details: HolderDetails
+
+    package init(claimID: ClaimID, token: FencingToken, holder: String, isForced: Bool, details: HolderDetails) {
+        self.claimID = claimID
+        self.token = token
+        self.holder = holder
+        self.isForced = isForced
+        self.details = details
+    }
+
+    /// Layout: claim 8, token 8, whether it is forced 1, label with a two-byte length, ``HolderDetails``.
+    fileprivate func encode(into bytes: inout [UInt8]) {
+        bytes.append(uint64: claimID.rawValue, token.rawValue)
+        bytes.append(isForced ? 1 : 0)
+        bytes.append(prefixedText: holder)
+        details.encode(into: &bytes)
+    }
+
+    fileprivate init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        claimID = ClaimID(try reader.uint64())
+        token = FencingToken(try reader.uint64())
+        isForced = try reader.byte() != 0
+        holder = try reader.prefixedText()
+        details = try HolderDetails(decoding: &reader)
     }
 }
 
@@ -35,7 +73,7 @@ extension JobRun? {
     }
 }
 
-/// A scheduled job as reported to clients. It has at least one run.
+/// A scheduled job as reported to clients. It has at least one run, which may still be running.
 package struct JobView: Hashable, Sendable {
     /// The name of its lease.
     package var name: String
@@ -43,10 +81,13 @@ package struct JobView: Hashable, Sendable {
     package var period: Nanoseconds
     package var lastSuccess: JobRun?
     package var lastFailure: JobRun?
-    /// The completed occurrences that the cluster remembers, newest first.
+    /// The completed occurrences that the cluster remembers in full, newest first.
     package var done: [String]
     /// The log time until the job is overdue. Zero or negative if it is. Zero without a period.
     package var overdueIn: Nanoseconds
+    package var running: RunningJob?
+    /// The failed occurrences that keep the job failing, oldest first. Nil if the node has not sent them.
+    package var unrepaired: [String]?
 
     package init(
         name: String, period: Nanoseconds, lastSuccess: JobRun?, lastFailure: JobRun?, done: [String],
@@ -58,18 +99,39 @@ package struct JobView: Hashable, Sendable {
 
     package var isOverdue: Bool { period > .zero && overdueIn <= .zero }
 
-    /// Whether the last run has failed.
+    /// Whether a failure is not repaired yet. Nodes that do not report that judge a job by its last run.
     package var isFailing: Bool {
-        guard let lastFailure else { return false }
-        return lastSuccess.map { $0.tenure.token < lastFailure.tenure.token } ?? true
+        unrepaired.map { !$0.isEmpty } ?? Self.hasLastRunFailed(success: lastSuccess, failure: lastFailure)
     }
 
-    /// An upper bound of the size of the encoded job, in bytes.
-    package var maxEncodedBytes: Int {
-        let runs = [lastSuccess, lastFailure].compactMap { $0?.tenure }
-        return (done + runs.flatMap { [$0.holder, $0.occurrence] }).reduce(90 + name.utf8.count) {
-            $0 + 2 + $1.utf8.count
-        }
+    package static func hasLastRunFailed(success: JobRun?, failure: JobRun?) -> Bool {
+        guard let failure else { return false }
+        return success.map { $0.tenure.token < failure.tenure.token } ?? true
+    }
+
+    /// The size of the encoded job with its details, in bytes.
+    package var encodedByteCount: Int {
+        var bytes: [UInt8] = []
+        encode(into: &bytes)
+        encodeDetails(into: &bytes)
+        return bytes.count
+    }
+
+    /// Appends the details: the ``EndDetails`` of the last success and the last failure, if they exist; the number of
+    /// unrepaired occurrences 1, each with a two-byte length; whether the job is running 1, and if so ``RunningJob``.
+    fileprivate func encodeDetails(into bytes: inout [UInt8]) {
+        lastSuccess?.details.encode(into: &bytes)
+        lastFailure?.details.encode(into: &bytes)
+        bytes.append(occurrences: unrepaired ?? [])
+        bytes.append(running == nil ? 0 : 1)
+        running?.encode(into: &bytes)
+    }
+
+    fileprivate mutating func decodeDetails(from reader: inout ByteReader) throws(ByteDecodingError) {
+        lastSuccess?.details = try EndDetails(decoding: &reader)
+        lastFailure?.details = try EndDetails(decoding: &reader)
+        unrepaired = try reader.occurrences()
+        if try reader.byte() != 0 { running = try RunningJob(decoding: &reader) }
     }
 
     /// Appends the encoded job: name with a two-byte length, period 8, overdue in 8 (signed), last success,
@@ -79,8 +141,7 @@ package struct JobView: Hashable, Sendable {
         for time in [period, overdueIn] { bytes.append(uint64: UInt64(bitPattern: time.rawValue)) }
         lastSuccess.encode(into: &bytes)
         lastFailure.encode(into: &bytes)
-        bytes.append(UInt8(clamping: done.count))
-        for occurrence in done.prefix(Int(UInt8.max)) { bytes.append(prefixedText: occurrence) }
+        bytes.append(occurrences: done)
     }
 
     fileprivate init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
@@ -88,8 +149,23 @@ package struct JobView: Hashable, Sendable {
         period = try reader.nanoseconds()
         overdueIn = Nanoseconds(Int64(bitPattern: try reader.uint64()))
         (lastSuccess, lastFailure) = (try JobRun?(decoding: &reader), try JobRun?(decoding: &reader))
-        done = []
-        for _ in 0..<(try reader.byte()) { done.append(try reader.prefixedText()) }
+        done = try reader.occurrences()
+    }
+}
+
+extension [UInt8] {
+    /// Appends a count in one byte, and each occurrence with a two-byte length.
+    package mutating func append(occurrences: [String]) {
+        append(UInt8(clamping: occurrences.count))
+        for occurrence in occurrences.prefix(Int(UInt8.max)) { append(prefixedText: occurrence) }
+    }
+}
+
+extension ByteReader {
+    package mutating func occurrences() throws(ByteDecodingError) -> [String] {
+        var occurrences: [String] = []
+        for _ in 0..<(try byte()) { occurrences.append(try prefixedText()) }
+        return occurrences
     }
 }
 
@@ -112,5 +188,14 @@ package struct JobViewPage: Hashable, Sendable {
         hasMore = try reader.byte() != 0
         jobs = []
         for _ in 0..<(try reader.uint32()) { jobs.append(try JobView(decoding: &reader)) }
+    }
+
+    /// Appends the details of each job.
+    package func encodeDetails(into bytes: inout [UInt8]) {
+        for job in jobs { job.encodeDetails(into: &bytes) }
+    }
+
+    package mutating func decodeDetails(from reader: inout ByteReader) throws(ByteDecodingError) {
+        for position in jobs.indices { try jobs[position].decodeDetails(from: &reader) }
     }
 }

@@ -59,11 +59,14 @@ package struct LeaseView: Hashable, Sendable {
         package var remaining: Nanoseconds
         /// The claim holds only while at most this many slots are taken.
         package var capacity: UInt32
+        /// Nil unless the node has sent the details of the response.
+        package var details: HolderDetails?
 
         package init(
             claimID: ClaimID, token: FencingToken, label: String, value: [UInt8], ttl: Nanoseconds,
-            remaining: Nanoseconds, capacity: UInt32 = 1
+            remaining: Nanoseconds, capacity: UInt32 = 1, details: HolderDetails? = nil
         ) {
+            self.details = details
             self.claimID = claimID
             self.token = token
             self.label = label
@@ -144,6 +147,13 @@ extension LeaseView {
     }
 }
 
+/// The details of a view: the ``HolderDetails`` of each holder.
+extension LeaseView {
+    package mutating func decodeDetails(from reader: inout ByteReader) throws(ByteDecodingError) {
+        for position in holders.indices { holders[position].details = try HolderDetails(decoding: &reader) }
+    }
+}
+
 /// One page of a list of leases, in the byte order of their names.
 package struct LeaseViewPage: Hashable, Sendable {
     /// The leases with live claims or lock-delays.
@@ -176,5 +186,10 @@ package struct LeaseViewPage: Hashable, Sendable {
         let count = try reader.uint32()
         leases = []
         for _ in 0..<count { leases.append(try LeaseView(decoding: &reader)) }
+    }
+
+    /// Reads the details of each lease.
+    package mutating func decodeDetails(from reader: inout ByteReader) throws(ByteDecodingError) {
+        for position in leases.indices { try leases[position].decodeDetails(from: &reader) }
     }
 }

@@ -10,8 +10,13 @@ package struct QueueView: Hashable, Sendable {
         package var remaining: Nanoseconds
         /// The claim will hold only while at most this many slots are taken.
         package var capacity: UInt32
+        /// How long the claim has waited, by the wall clock of the last applied entry. Nil if it was queued at level 1.
+        package var waited: Nanoseconds?
 
-        package init(claimID: ClaimID, label: String, remaining: Nanoseconds, capacity: UInt32 = 1) {
+        package init(
+            claimID: ClaimID, label: String, remaining: Nanoseconds, capacity: UInt32 = 1, waited: Nanoseconds? = nil
+        ) {
+            self.waited = waited
             self.claimID = claimID
             self.label = label
             self.remaining = remaining
@@ -44,6 +49,19 @@ package struct QueueView: Hashable, Sendable {
             let capacity = try reader.uint32()
             waiters.append(
                 Waiter(claimID: claim, label: try reader.prefixedText(), remaining: remaining, capacity: capacity))
+        }
+    }
+}
+
+/// The details of a view: for each waiter, how long it has waited 8 (all bits set if that is unknown).
+extension QueueView {
+    package func encodeDetails(into bytes: inout [UInt8]) {
+        for waiter in waiters { bytes.append(uint64: waiter.waited.map { UInt64(clamping: $0.rawValue) } ?? .max) }
+    }
+
+    package mutating func decodeDetails(from reader: inout ByteReader) throws(ByteDecodingError) {
+        for position in waiters.indices {
+            waiters[position].waited = Int64(exactly: try reader.uint64()).map { Nanoseconds($0) }
         }
     }
 }

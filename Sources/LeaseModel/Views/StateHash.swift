@@ -25,6 +25,8 @@ public import LeaseholdBase
         case rights = 15
         case credential = 16
         case record = 17
+        case pause = 18
+        case occurrence = 19
     }
 
     @usableFromInline var low: UInt64

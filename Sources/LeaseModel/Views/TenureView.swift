@@ -24,6 +24,14 @@ package struct TenureView: Hashable, Sendable {
     package var renewedAt: WallTime?
     /// For how long the cluster had no active leader during the tenure. ``logTimes`` does not include it.
     package var timeWithoutLeader: Nanoseconds
+    /// Not part of the encoded tenure: nodes send it with the details of a response.
+    package var details = EndDetails()
+
+    /// Whether the work has succeeded or failed, if the cluster knows that.
+    package var result: WorkResult? { details.result(endedBy: reason, note: note) }
+
+    /// The administrator's note, if the claim was revoked.
+    package var revocation: EndNote? { details.revocation ?? note?.revocation }
 
     /// How long the tenure lasted, including the time without a leader.
     package var duration: Nanoseconds { timeWithoutLeader + (logTimes.upperBound - logTimes.lowerBound) }

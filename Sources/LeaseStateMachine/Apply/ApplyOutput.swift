@@ -18,6 +18,10 @@ package struct ApplyOutput: Sendable {
     /// The claim that an administrator has revoked, if this entry does not end it: it keeps its lease for some more
     /// time, or it was in its lock-delay.
     package internal(set) var revocationWithoutEvent: AppliedEvent?
+    /// The ended tenures that have ``EndDetails``, in the order of their events.
+    package internal(set) var tenureEnds: [TenureEnd] = []
+    /// The prefixes of the pauses whose time has ended with this entry.
+    package internal(set) var endedPauses: [String] = []
     /// The rules that the command has replaced.
     package internal(set) var replacedRules: [RightsRule]?
     /// Whether the command has revoked a credential, or removed expired ones.
@@ -79,6 +83,8 @@ package struct ApplyOutput: Sendable {
         if !renewedClaims.isEmpty { renewedClaims.removeAll(keepingCapacity: true) }
         if !renewalMargins.isEmpty { renewalMargins.removeAll(keepingCapacity: true) }
         if !events.isEmpty { events.removeAll(keepingCapacity: true) }
+        if !tenureEnds.isEmpty { tenureEnds.removeAll(keepingCapacity: true) }
+        if !endedPauses.isEmpty { endedPauses.removeAll() }
         if !texts.isEmpty { texts.removeAll(keepingCapacity: true) }
     }
 
@@ -143,4 +149,12 @@ package struct AppliedEvent: Hashable, Sendable {
     let holderCount: Int
     let valueCount: Int
     let identityCount: Int
+}
+
+/// The end of a tenure, as the history and the job record it.
+package struct TenureEnd: Hashable, Sendable {
+    package let claimID: ClaimID
+    package internal(set) var reason: EndReason
+    package internal(set) var note: EndNote?
+    package internal(set) var details = EndDetails()
 }

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// What the state machine tracks while it applies one entry.
@@ -22,6 +23,10 @@ struct EntryState: Sendable {
     var claimsOfRenewedLeases: UInt64 = 0
     /// How many waiters this entry has ended because they have lost their right, or have no attempts left.
     var waitersRefused: UInt64 = 0
+    /// The ``Command/failureReason`` of the command, while it is executed. It applies only to ``releasedClaim``.
+    var failureReason: String?
+    /// The last claim that a release has found alive.
+    var releasedClaim = ClaimID(0)
     /// How far the command may fill the state. Set before each command that can add any.
     var allowance = StateAllowance.ordinary
 

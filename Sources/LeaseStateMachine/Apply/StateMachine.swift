@@ -109,15 +109,16 @@ package struct StateMachine: Sendable {
         settings[.level] = level
     }
 
-    /// The log time at which the next deadline, wait, lock-delay, grace period or TTL of a record ends, or zero if a
+    /// The log time at which the next deadline, wait, lock-delay, grace period, pause or TTL of a record ends, or zero if a
     /// waiter can be granted now. Nil if nothing is pending. The leader appends an empty entry when its log clock
     /// reaches this time.
     ///
     /// May be too early after renewals, but never too late.
     package var nextDue: LogTime? {
-        let claim = claimStore.dueHeap.first?.key
-        guard let record = recordStore.expirations.first?.key else { return claim.map { LogTime($0) } }
-        return LogTime(min(record, claim ?? record))
+        let claim = claimStore.dueHeap.first.map { LogTime($0.key) } ?? .never
+        let record = recordStore.expirations.first.map { LogTime($0.key) } ?? .never
+        let next = min(claim, record, claimStore.pauseStore.nextEnd)
+        return next == .never ? nil : next
     }
 
     /// Whether any deadline is pending, so that the leader must append entries regularly. Otherwise a leader change
@@ -156,7 +157,8 @@ package struct StateMachine: Sendable {
         position.add(UInt64(bitPattern: longestHold.current.rawValue))
         position.add(UInt64(bitPattern: longestHold.previous.rawValue))
         position.add(longestHold.since.rawValue)
-        return Digest(itemDigest &+ quotaStore.digest &+ position.value &+ hash(of: settings))
+        let prefixes = quotaStore.digest &+ claimStore.pauseStore.digest
+        return Digest(itemDigest &+ prefixes &+ position.value &+ hash(of: settings))
     }
 
     /// Leaves out initial values, so that a version with a further setting computes the same digest until it is used.
@@ -213,6 +215,7 @@ package struct StateMachine: Sendable {
         if let own = plantedBugState.time(of: stamp) { logTime = max(logTime, own) }
         #endif
         retentionFloor = max(retentionFloor, logTime - settings.retention)
+        if claimStore.pauseStore.nextEnd <= logTime, hasTimedPauses { endDuePauses(into: &output) }
         entryState.reset(isAnythingDue: claimStore.firstDue(at: logTime) != nil)
     }
 
@@ -229,7 +232,10 @@ package struct StateMachine: Sendable {
         case .new(let slot): owner = slot
         }
         output.isExecuted = true
+        let hasFailureReason = command.failureReason.byteCount > 0
+        if hasFailureReason { entryState.failureReason = Text.string(command.failureReason) }
         let outcome = try execute(command, into: &output)
+        if hasFailureReason { entryState.failureReason = nil }
         if let owner { recordOutcome(outcome, of: command, owner: owner) }
         return outcome
     }
@@ -270,6 +276,8 @@ package struct StateMachine: Sendable {
         case .changeCredentials(let change): return changeCredentials(change, by: identity, into: &output)
         case .writeRecord(let write): return writeRecord(write, command.header, into: &output)
         case .forgetJob(let job): return forgetJob(named: job.name)
+        case .pause(let request): return pause(request, by: identity)
+        case .resume(let subject): return resume(prefix: subject.name)
         }
     }
 

@@ -70,7 +70,8 @@ struct ClaimRow: BitwiseCopyable, Sendable {
     var identityLength: UInt8 = 0
     /// The ``ClaimDetails``, if the claim has any.
     var details = Slot<ClaimDetails>.none
-    /// When the claim became a holder, in log time and wall-clock time.
+    /// When the claim became a holder, in log time and wall-clock time. From level 2 on, a waiter has the wall-clock
+    /// time at which it was queued.
     var grantedAt = LogTime.zero
     var grantedAtWallTime = WallTime.zero
 

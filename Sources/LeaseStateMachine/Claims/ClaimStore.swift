@@ -23,6 +23,8 @@ struct ClaimStore: Sendable {
     private(set) var claimByRequest = HashIndex<ClaimRow>()
     /// Leases in the byte order of their names.
     var nameOrder = NameIndex<LeaseRow>()
+    /// The leases that the run of a job holds, in the byte order of their names.
+    var runningJobs = NameIndex<LeaseRow>()
     /// Claims by (due time, claim ID). Renewals do not update the key, so it may be too early, but never too late.
     /// Correct its key before you use the first claim.
     var dueHeap = TimeIndex<ClaimRow>()
@@ -44,6 +46,7 @@ struct ClaimStore: Sendable {
     var budgetStore: BudgetStore
     var groupStore = GroupStore()
     var quotaStore = QuotaStore()
+    var pauseStore = PauseStore()
     /// Claims up to this ID are from a cluster whose backup was restored.
     var restoredThrough = ClaimID(0)
     /// The ``Work`` of the current entry.
@@ -160,11 +163,16 @@ struct ClaimStore: Sendable {
     /// A cursor over the lease names that come after `after` or, if that is earlier, begin at `prefix`. Nil if there
     /// cannot be any.
     func nameCursor(prefix: RawSpan, after: RawSpan) -> OrderedIndex.Cursor? {
+        cursor(in: nameOrder, prefix: prefix, after: after)
+    }
+
+    /// The same for any index of leases by name.
+    func cursor(in order: borrowing NameIndex<LeaseRow>, prefix: RawSpan, after: RawSpan) -> OrderedIndex.Cursor? {
         let startsAfter = after.byteCount > 0 && !after.precedes(prefix)
         let start = startsAfter ? after : prefix
         guard start.byteCount <= Int(UInt16.max) else { return nil }
-        let difference = nameOrder.closest(to: start).flatMap { CriticalBit(between: start, and: name(ofLease: $0)) }
-        return nameOrder.cursor(from: start, strictly: startsAfter, difference: difference)
+        let difference = order.closest(to: start).flatMap { CriticalBit(between: start, and: name(ofLease: $0)) }
+        return order.cursor(from: start, strictly: startsAfter, difference: difference)
     }
 
     // MARK: Changes
@@ -275,6 +283,17 @@ struct ClaimStore: Sendable {
         let identity = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.identityLength)
         runUsage.add(count: count, bytes: 0, for: identity, ofText: claim.textSlot, in: texts)
         runCount += count
+    }
+
+    /// Adds the lease of a run that holds it to ``runningJobs``, or removes it. Ignores other claims.
+    mutating func indexRunningJob(_ claim: ClaimRow, isRunning: Bool) {
+        guard claim.phase == .holding, details[claim.details].isRun else { return }
+        let bytes = name(ofLease: claim.lease).array
+        let key = unsafe bytes.span.bytes
+        guard isRunning else { return runningJobs.remove(claim.lease, key: key) }
+        let path = runningJobs.path(to: key)
+        let difference = path.slot.flatMap { CriticalBit(between: key, and: name(ofLease: LeaseSlot($0))) }
+        runningJobs.insert(claim.lease, key: key, difference: difference, at: path)
     }
 
     mutating func addLease(named name: RawSpan, isService: Bool, hash: UInt64) -> LeaseSlot {

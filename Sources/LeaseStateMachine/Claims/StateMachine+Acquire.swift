@@ -76,9 +76,14 @@ extension StateMachine {
         case tokenTaken
         /// A slot is free, but a disruption budget blocks the grant: that of the first waiter, or that of this command.
         case budget
+        case paused
     }
 
     private mutating func waitReason(for command: borrowing AcquireView, on lease: LeaseSlot?) -> WaitReason? {
+        if !claimStore.pauseStore.isEmpty, claimStore.pauseStore.covers(command.name) {
+            marks.hit(.acquireFoundPaused)
+            return .paused
+        }
         if let lease {
             guard claimStore.hasFreeSlot(lease, forCapacity: command.capacity) else {
                 if claimStore.takenSlotCount(ofLease: lease) < Int(command.capacity) {
@@ -117,6 +122,7 @@ extension StateMachine {
             }
             return .refused(.held(held))
         case .tokenTaken: return refuseOverloaded()
+        case .paused: return .refused(pauseError(forLeaseNamed: command.name) ?? .overloaded)
         }
     }
 
@@ -151,6 +157,7 @@ extension StateMachine {
             claim.grantedAtWallTime = wallTime
         } else {
             marks.hit(.queued)
+            if settings.hasLevel2 { claim.grantedAtWallTime = wallTime }
             details.credential = credential
             if case .upTo(let time) = command.wait { details.waitDeadline = logTime + time }
             if let waitingTTL = command.waitingTTL, waitingTTL < ttl {

@@ -113,14 +113,15 @@ extension StateMachine {
         return .holding(token: row.token, validFor: row.deadline - logTime)
     }
 
-    mutating func release(_ claim: borrowing ClaimView, by identity: RawSpan, into output: inout ApplyOutput)
-        -> Outcome
-    {
+    mutating func release(
+        _ claim: borrowing ClaimView, by identity: RawSpan, into output: inout ApplyOutput
+    ) -> Outcome {
         #if PLANTED_BUGS
         if let outcome = releaseWithPlantedBug(claim, by: identity, into: &output) { return outcome }
         #endif
         let id = claim.id
         if let slot = findLiveClaim(id, name: claim.name, identity: identity, into: &output) {
+            entryState.releasedClaim = id
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }

@@ -15,10 +15,7 @@ extension StateMachine {
         claimStore.work += Work.claimChange
         output.appendEvent(.ended(reason), slot, of: claimStore, note: note)
         recordEndedClaim(slot, reason, note)
-        if claim.phase == .holding { recordTenure(of: slot, reason, note) }
-        if claim.details != .none, claim.phase == .holding {
-            recordRun(of: slot, reason, hasSucceeded: note == .succeeded)
-        }
+        if claim.phase == .holding { recordEndOfTenure(slot, reason, note, into: &output) }
         if !recordStore.isEmpty, claim.phase == .holding {
             updateRecord(atEndOf: slot, reason, into: &output)
             endKeys(ofSession: claim.id, into: &output)

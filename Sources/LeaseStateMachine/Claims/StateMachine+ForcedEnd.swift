@@ -18,7 +18,7 @@ extension StateMachine {
         }
         // A claim from before a restore cannot be renewed anyway.
         if isRestored(id), command.mode != .now { return .refused(.ended(.restored)) }
-        let note = endNote(of: command, by: identity)
+        let note = administratorNote(by: command.by, note: command.note, identity: identity)
         if !recordStore.isEmpty { removeHolder(slot, mayDelete: true, into: &output) }
         guard case .afterGrace(let grace) = command.mode, claimStore.claims[slot].phase == .holding else {
             marks.hit(.endForcedAtOnce)
@@ -52,19 +52,19 @@ extension StateMachine {
         else { return nil }
         marks.hit(.lockDelayRevoked)
         let lease = claimStore.claims[slot].lease
-        let note = endNote(of: command, by: identity)
+        let note = administratorNote(by: command.by, note: command.note, identity: identity)
         output.recordRevocationWithoutEvent(slot, of: claimStore, note: note)
         claimStore.remove(slot)
         grantWaiters(ofLease: lease, into: &output)
         return .endForced(claim: command.claim.id, .ended(.revoked, note: note))
     }
 
-    /// Who ends the claim, and why. That is the verified identity, if there is one.
+    /// Who has given an operator's command, and why. That is the verified identity, if there is one.
     /// The name that the administrator has given is not verified, and becomes part of the note.
-    private func endNote(of command: borrowing ForcedEndView, by identity: RawSpan) -> EndNote {
-        let (name, note) = (Text.string(command.by), Text.string(command.note))
+    func administratorNote(by givenName: RawSpan, note: RawSpan, identity: RawSpan) -> EndNote {
+        let (name, note) = (Text.string(givenName), Text.string(note))
         guard identity.byteCount > 0 else { return EndNote(by: name, note: note) }
-        let isRepeated = command.by.hasSameBytes(as: identity)
+        let isRepeated = givenName.hasSameBytes(as: identity)
         let texts = [isRepeated ? "" : name, note].filter { !$0.isEmpty }
         return EndNote(by: Text.string(identity), note: texts.joined(separator: ": "))
     }
@@ -83,6 +83,7 @@ extension StateMachine {
         guard claimStore.claims[slot].phase == .holding, let next = claimStore.claim(successor),
             claimStore.claims[next].lease == lease, claimStore.claims[next].phase == .waiting
         else { return .refused(.notWaiting) }
+        if let error = pauseError(forLeaseNamed: claimStore.name(ofLease: lease)) { return .refused(error) }
         if mustRefuse(waiter: next) {
             refuse(waiter: next, into: &output)
             grantWaiters(ofLease: lease, into: &output)

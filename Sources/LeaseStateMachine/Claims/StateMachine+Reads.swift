@@ -4,13 +4,19 @@ package import LeaseholdBase
 /// Reads. They reflect the state at ``StateMachine/appliedIndex`` and never show expired claims, even if their
 /// expiration is not recorded yet.
 extension StateMachine {
-    /// The decoded result of ``encodeLease(named:after:into:)``. For tests.
+    /// The decoded result of ``encodeLease(named:after:into:details:)``. For tests.
     package func lease(named name: String, after claim: ClaimID = ClaimID(0)) -> LeaseView {
         let name = Array(name.utf8)
         var bytes: [UInt8] = []
-        unsafe encodeLease(named: name.span.bytes, after: claim, into: &bytes)
+        var details: [UInt8]? = []
+        unsafe encodeLease(named: name.span.bytes, after: claim, into: &bytes, details: &details)
+        bytes += details ?? []
         var reader = unsafe ByteReader(bytes.span.bytes)
-        do { return try LeaseView(decoding: &reader) } catch { preconditionFailure("an encoded view is valid") }
+        do {
+            var view = try LeaseView(decoding: &reader)
+            try view.decodeDetails(from: &reader)
+            return view
+        } catch { preconditionFailure("an encoded view is valid") }
     }
 
     /// The TTL of a claim that waits in a queue and belongs to an identity. Nil for any other claim.
@@ -48,8 +54,11 @@ extension StateMachine {
     }
 
     /// Appends the encoded ``LeaseView`` of a lease. To read further holders, pass the last claim of the previous view.
+    /// - Parameter details: Unless it is nil, receives the ``HolderDetails`` of each holder.
     /// - Complexity: O(holders shown + lock-delays), or O(claims of the lease) if an expiration is due.
-    package func encodeLease(named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) {
+    package func encodeLease(
+        named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8], details: inout [UInt8]?
+    ) {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
             bytes.append(shortBytes: name)
             bytes.append(uint32: 1)
@@ -58,7 +67,7 @@ extension StateMachine {
             bytes.append(uint32: 0)
             return bytes.append(0)
         }
-        _ = encodeLease(slot, after: claim, into: &bytes)
+        _ = encodeLease(slot, after: claim, into: &bytes, details: &details)
     }
 
     /// The number of claims of a lease, which bounds the cost of reading it.
@@ -94,26 +103,34 @@ extension StateMachine {
         return .notCurrent(newest: newest)
     }
 
-    /// The decoded result of ``encodeList(prefix:after:limit:maxBytes:includesIdentities:into:)``. For tests and the
+    /// The decoded result of ``encodeList(prefix:after:limit:maxBytes:includesIdentities:into:details:)``. For tests and the
     /// simulator.
     package func list(prefix: String, after: String = "", limit: Int, maxBytes: Int = 512 << 10) -> LeaseViewPage {
         let (prefix, after) = (Array(prefix.utf8), Array(after.utf8))
         var bytes: [UInt8] = []
+        var details: [UInt8]? = []
         unsafe encodeList(
-            prefix: prefix.span.bytes, after: after.span.bytes, limit: limit, maxBytes: maxBytes, into: &bytes)
+            prefix: prefix.span.bytes, after: after.span.bytes, limit: limit, maxBytes: maxBytes, into: &bytes,
+            details: &details)
+        bytes += details ?? []
         var reader = unsafe ByteReader(bytes.span.bytes)
-        do { return try LeaseViewPage(decoding: &reader) } catch { preconditionFailure("an encoded page is valid") }
+        do {
+            var page = try LeaseViewPage(decoding: &reader)
+            try page.decodeDetails(from: &reader)
+            return page
+        } catch { preconditionFailure("an encoded page is valid") }
     }
 
     /// Appends one ``LeaseViewPage`` of the leases whose names begin with `prefix` and come after `after`, in byte order.
     /// A page ends after `limit` leases or about `maxBytes` of their encoding.
     /// - Complexity: O(size of the page + expired claims skipped).
     /// - Parameter includesIdentities: Appends the identity of each holder and lock-delay, with a two-byte length.
+    /// - Parameter details: Unless it is nil, receives the ``HolderDetails`` of each holder.
     /// - Returns: How many claims it has examined to find those that have expired.
     @discardableResult
     package func encodeList(
         prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesIdentities: Bool = false,
-        into bytes: inout [UInt8]
+        into bytes: inout [UInt8], details: inout [UInt8]?
     ) -> Int {
         var identities: [UInt8] = []
         bytes.append(uint64: appliedIndex.rawValue)
@@ -132,7 +149,7 @@ extension StateMachine {
                     identities.append(shortBytes: claimStore.identity(ofClaim: claim))
                 }
             }
-            return encodeLease(slot, into: &bytes) + identities.count - identitiesStart
+            return encodeLease(slot, into: &bytes, details: &details) + identities.count - identitiesStart
         }
         bytes[start] = hasMore ? 1 : 0
         bytes.overwrite(uint32: count, at: start + 1)
@@ -214,7 +231,7 @@ extension StateMachine {
         return count
     }
 
-    /// Calls the closure with each holder in a view, and returns the size of the encoded view.
+    /// Calls the closure with each holder in a view, and returns the size of the encoded view with its details.
     private func visitHolders(ofLease lease: LeaseSlot, after claim: ClaimID, _ body: (ClaimSlot, ClaimRow) -> Void)
         -> Int
     {
@@ -233,6 +250,11 @@ extension StateMachine {
                 body(next, row)
                 remaining -= 1
                 bytes += 40 + Int(row.holderLength) + Int(row.valueLength)
+                bytes += HolderDetails.fixedBytes + Int(row.identityLength)
+                if row.details != .none {
+                    let details = claimStore.details[row.details]
+                    bytes += Int(details.occurrenceLength) + Int(details.noteLength)
+                }
             }
             next = row.next
         }
@@ -240,7 +262,7 @@ extension StateMachine {
     }
 
     private func encodeLease(
-        _ lease: LeaseSlot, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]
+        _ lease: LeaseSlot, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8], details: inout [UInt8]?
     ) -> Int {
         bytes.append(shortBytes: claimStore.name(ofLease: lease))
         let capacityOffset = bytes.count
@@ -262,12 +284,27 @@ extension StateMachine {
             bytes.append(uint32: capacity)
             bytes.append(shortBytes: claimStore.holder(ofClaim: slot))
             bytes.append(shortBytes: claimStore.value(ofClaim: slot))
+            details.modify { self.details(ofHolder: slot).encode(into: &$0) }
             count += 1
         }
         bytes.overwrite(uint32: count, at: countOffset)
         if count > 0 { bytes.overwrite(uint32: smallestCapacity, at: capacityOffset) }
         return viewBytes + encodeLockDelays(ofLease: lease, into: &bytes)
     }
+
+    func details(ofHolder slot: ClaimSlot) -> HolderDetails {
+        let claim = claimStore.claims[slot]
+        var details = HolderDetails(grantedAt: claim.grantedAtWallTime, duration: age(of: claim.grantedAtWallTime))
+        if claim.identityLength > 0 { details.identity = Text.string(claimStore.identity(ofClaim: slot)) }
+        if claim.details != .none {
+            details.occurrence = Text.string(claimStore.occurrence(ofClaim: slot))
+            details.revocation = claimStore.note(ofClaim: slot)
+        }
+        return details
+    }
+
+    /// How long ago a wall-clock time was. The clocks of two leaders may differ, so it can lie in the future.
+    func age(of time: WallTime) -> Nanoseconds { max(.zero, wallTime - time) }
 
     /// Returns how many bytes it has appended.
     private func encodeLockDelays(ofLease lease: LeaseSlot, into bytes: inout [UInt8]) -> Int {

@@ -118,6 +118,14 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case jobRefused
     /// An operator removed a job.
     case jobForgotten
+    /// An operator paused a prefix.
+    case prefixPaused
+    /// A pause reached the end of its duration.
+    case pauseTimedOut
+    /// An acquire found its lease paused.
+    case acquireFoundPaused
+    /// A holder released a claim that was revoked.
+    case revocationObeyed
     /// An operator ended the quarantine after a restore.
     case quarantineEnded
     /// A worker was refused, because its partition group has another count or is full.

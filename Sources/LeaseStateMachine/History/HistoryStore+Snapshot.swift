@@ -69,7 +69,8 @@ extension SnapshotLoader {
             throw SnapshotItemError("invalid claim or time of a tenure")
         }
         guard name.leaseNameError == nil, holderBytes > 0, holder.isPrintableText,
-            noteBytes <= Limits.storedNoteBytes, identity.isPrintableText
+            noteBytes <= Limits.storedNoteBytes + (machine.settings.hasLevel2 ? Limits.endDetailsBytes : 0),
+            identity.isPrintableText
         else { throw SnapshotItemError("tenure exceeds a limit") }
         machine.historyStore.add(
             TenureRow(

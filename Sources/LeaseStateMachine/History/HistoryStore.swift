@@ -17,7 +17,7 @@ struct TenureRow: BitwiseCopyable, Sendable {
     var earlier = TenureSlot.none
     var later = TenureSlot.none
     var holderSlot: UInt32 = 0
-    /// The encoded ``EndNote``.
+    /// The encoded ``EndNote``, followed by the ``EndDetails`` if there are any. Empty without both.
     var noteSlot: UInt32 = 0
     var noteLength: UInt16 = 0
     var holderLength: UInt8 = 0
@@ -93,6 +93,14 @@ struct HistoryStore: Sendable {
         texts.bytes(tenures[tenure].noteSlot, length: Int(tenures[tenure].noteLength))
     }
 
+    func details(_ tenure: TenureSlot) -> EndDetails {
+        var reader = ByteReader(note(tenure))
+        do {
+            _ = try reader.slice(Int(try reader.uint16()))
+            return try EndDetails(decoding: &reader)
+        } catch { return EndDetails() }
+    }
+
     // MARK: Changes
 
     /// Removes the oldest tenures if the limits leave no room for another one. Removes up to two for each one added, so
@@ -112,11 +120,12 @@ struct HistoryStore: Sendable {
     /// Records the tenure of an ending claim. It ends at the claim's deadline if the expiration was recorded later.
     mutating func add(
         _ claim: ClaimSlot, of claimStore: borrowing ClaimStore, endedAt stamp: EntryStamp, _ reason: EndReason,
-        _ note: EndNote?
+        _ note: EndNote?, _ details: EndDetails?
     ) {
         let row = claimStore.claims[claim]
         var noteBytes: [UInt8] = []
-        if note != nil { note.encode(into: &noteBytes) }
+        if note != nil || details != nil { note.encode(into: &noteBytes) }
+        details?.encode(into: &noteBytes)
         var tenure = TenureRow(
             claimID: row.id, token: row.token, grantedAt: row.grantedAt,
             endedAt: min(row.deadline, stamp.logTime), grantedAtWallTime: row.grantedAtWallTime,

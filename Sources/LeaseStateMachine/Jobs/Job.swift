@@ -19,6 +19,36 @@ struct Job: Sendable {
     var completions: [Completion] = []
     /// The latest occurrences that have only failed, newest first. They are separate, so that they evict no success.
     var failures: [FailedAttempts] = []
+    /// Nil until the first run at level 2.
+    var ledger: Ledger?
+
+    /// What a job remembers from level 2 on, so that catching up on old occurrences misleads nobody.
+    struct Ledger: Sendable {
+        /// The token of the newest success of a scheduled run, or zero. It never leaves ``Job/completions``.
+        var scheduledSuccess = FencingToken(0)
+        /// See ``Job/unrepaired``.
+        var unrepaired: [String] = []
+        /// The hashes of the occurrences that have left ``Job/completions``, oldest first.
+        var olderCompletions: [UInt64] = []
+
+        static func hash(of occurrence: RawSpan) -> UInt64 {
+            var hash = StateHash(.occurrence)
+            hash.add(occurrence)
+            return hash.value64
+        }
+    }
+
+    /// The failed occurrences that keep the job failing, oldest first. At level 1, only the last run counts.
+    var unrepaired: [String] {
+        if let ledger { return ledger.unrepaired }
+        guard let lastFailure, JobView.hasLastRunFailed(success: lastSuccess, failure: lastFailure) else { return [] }
+        return [lastFailure.tenure.occurrence]
+    }
+
+    /// Whether the job fails only because of the first failure of this occurrence.
+    func hasFailedOnlyOnce(at occurrence: String) -> Bool {
+        unrepaired == [occurrence] && failures.contains(FailedAttempts(occurrence, count: 1))
+    }
 
     /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
     var overdueAt: LogTime { period == .zero ? .never : awaitedSince + period / 4 * 5 }
@@ -32,7 +62,9 @@ struct Job: Sendable {
             return completions.prefix(1).first { occurrence.equals(text: $0.occurrence) }
         }
         #endif
-        return completions.first { occurrence.equals(text: $0.occurrence) }
+        if let run = completions.first(where: { occurrence.equals(text: $0.occurrence) }) { return run }
+        guard let ledger, ledger.olderCompletions.contains(Ledger.hash(of: occurrence)) else { return nil }
+        return Completion(ofOlder: Text.string(occurrence))
     }
 
     /// The failures of an occurrence, if they allow no further run with these terms.
@@ -42,11 +74,13 @@ struct Job: Sendable {
     }
 
     /// Adds a run that ends now.
-    /// - Parameter period: The period that the run has named, or zero.
+    /// - Parameter period: The period that the run has named, or zero. A run with a period is *scheduled*, unless it is
+    ///   forced.
     mutating func record(_ run: JobRun, hasSucceeded: Bool, period: Nanoseconds, at time: LogTime) {
         lastRunAt = time
         if hasSucceeded { (lastSuccess, awaitedSince) = (run, time) } else { lastFailure = run }
         if period > .zero, self.period == .zero || hasSucceeded && !run.isForced { self.period = period }
+        updateLedger(after: run, hasSucceeded: hasSucceeded, isScheduled: period > .zero && !run.isForced)
         #if PLANTED_BUGS
         if planted(.forcedRunCompletes) { return recordAttempt(run.tenure, hasSucceeded: hasSucceeded) }
         if planted(.expiredAttemptIgnored), run.reason == .expired { return }
@@ -54,10 +88,39 @@ struct Job: Sendable {
         if !run.isForced { recordAttempt(run.tenure, hasSucceeded: hasSucceeded) }
     }
 
+    /// A periodic job fails until the failed occurrence, a later scheduled run or a forced run has succeeded. A job
+    /// without a period is judged by its last run.
+    private mutating func updateLedger(after run: JobRun, hasSucceeded: Bool, isScheduled: Bool) {
+        guard var ledger = ledger.take() else { return }
+        let occurrence = run.tenure.occurrence
+        if isScheduled, hasSucceeded { ledger.scheduledSuccess = run.tenure.token }
+        let replacesEarlierFailures = period == .zero || isScheduled || (run.isForced && hasSucceeded)
+        ledger.unrepaired.removeAll { replacesEarlierFailures || (hasSucceeded && $0 == occurrence) }
+        // A full list keeps its oldest entry, which may be the failure of a scheduled run.
+        if !hasSucceeded, !ledger.unrepaired.contains(occurrence), ledger.unrepaired.count < Limits.occurrencesPerJob {
+            ledger.unrepaired.append(occurrence)
+        }
+        self.ledger = ledger
+    }
+
+    /// Makes room in ``completions``. The oldest one leaves, unless it is the newest scheduled success.
+    private mutating func retireOldestCompletion() {
+        guard let position = completions.lastIndex(where: { $0.token != ledger?.scheduledSuccess }) else { return }
+        let hash = completions.remove(at: position).occurrence.withBytes { Ledger.hash(of: $0) }
+        guard let kept = ledger?.olderCompletions.suffix(Limits.hashedOccurrencesPerJob - 1) else { return }
+        // An array that grows by itself doubles its capacity, which the job's weight does not cover.
+        var hashes: [UInt64] = []
+        hashes.reserveCapacity(kept.count + 1)
+        hashes += kept
+        hashes.append(hash)
+        ledger?.olderCompletions = hashes
+    }
+
     private mutating func recordAttempt(_ run: Completion, hasSucceeded: Bool) {
         let earlier = failures.firstIndex { $0.occurrence == run.occurrence }.map { failures.remove(at: $0) }
         if hasSucceeded {
-            completions = [run] + completions.prefix(Limits.occurrencesPerJob - 1)
+            if completions.count == Limits.occurrencesPerJob { retireOldestCompletion() }
+            completions = [run] + completions
         } else {
             let attempts = FailedAttempts(run.occurrence, count: UInt16(clamping: Int(earlier?.count ?? 0) + 1))
             failures = [attempts] + failures.prefix(Limits.occurrencesPerJob - 1)
@@ -85,7 +148,23 @@ struct Job: Sendable {
             hash.add(UInt64(attempts.count))
             attempts.occurrence.withBytes { hash.add($0) }
         }
+        let additions = encodedLedger
+        if !additions.isEmpty { unsafe hash.add(additions.span.bytes) }
         return hash.value
+    }
+
+    /// All that level 2 adds to a job, as a snapshot stores it. Empty without a ledger.
+    var encodedLedger: [UInt8] {
+        guard let ledger else { return [] }
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(256 + 8 * ledger.olderCompletions.count)
+        lastSuccess?.details.encode(into: &bytes)
+        lastFailure?.details.encode(into: &bytes)
+        bytes.append(uint64: ledger.scheduledSuccess.rawValue)
+        bytes.append(occurrences: ledger.unrepaired)
+        bytes.append(uint16: UInt16(ledger.olderCompletions.count))
+        for hash in ledger.olderCompletions { bytes.append(uint64: hash) }
+        return bytes
     }
 }
 

@@ -43,6 +43,7 @@ extension Job {
         for run in completions { run.encode(into: &bytes) }
         bytes.append(UInt8(failures.count))
         for attempts in failures { attempts.encode(into: &bytes) }
+        bytes += encodedLedger
         SnapshotFormat.endItem(start, in: &bytes)
         return bytes
     }
@@ -59,6 +60,7 @@ extension SnapshotLoader {
             lastSuccess: try JobRun?(decoding: &body), lastFailure: try JobRun?(decoding: &body))
         for _ in 0..<(try body.byte()) { job.completions.append(try Completion(decoding: &body)) }
         for _ in 0..<(try body.byte()) { job.failures.append(try FailedAttempts(decoding: &body)) }
+        if machine.settings.hasLevel2, body.remaining > 0 { try readLedger(&body, into: &job) }
         guard name.leaseNameError == nil, machine.jobStore.job(named: name) == nil,
             owner.byteCount <= Limits.identityBytes, owner.isPrintableText,
             max(job.completions.count, job.failures.count) <= Limits.occurrencesPerJob,
@@ -73,6 +75,19 @@ extension SnapshotLoader {
             throw SnapshotItemError("invalid run of a job")
         }
         machine.jobStore.store(job)
+    }
+
+    private func readLedger(_ body: inout ByteReader, into job: inout Job) throws {
+        job.lastSuccess?.details = try EndDetails(decoding: &body)
+        job.lastFailure?.details = try EndDetails(decoding: &body)
+        var ledger = Job.Ledger(scheduledSuccess: FencingToken(try body.uint64()), unrepaired: try body.occurrences())
+        let count = Int(try body.uint16())
+        guard count <= Limits.hashedOccurrencesPerJob, ledger.unrepaired.count <= Limits.occurrencesPerJob,
+            ledger.unrepaired.allSatisfy({ JobRequest($0).isValid })
+        else { throw SnapshotItemError("job exceeds a limit") }
+        ledger.olderCompletions.reserveCapacity(count)
+        for _ in 0..<count { ledger.olderCompletions.append(try body.uint64()) }
+        job.ledger = ledger
     }
 
     private func isValid(run: Completion) -> Bool {

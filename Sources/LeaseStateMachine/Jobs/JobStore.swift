@@ -14,6 +14,8 @@ struct JobStore: Sendable {
     private var byOverdueTime = TimeIndex<Job>()
     /// The number and weight of the jobs of each identity.
     private(set) var identityUsage: IdentityUsage
+    /// The number of jobs with an unrepaired failure.
+    private(set) var failingCount = 0
     /// The sum of the hashes of all jobs.
     private(set) var digest: UInt128 = 0
 
@@ -75,6 +77,7 @@ struct JobStore: Sendable {
         // This index is only counted, so the order of equal times does not matter.
         byOverdueTime.insert(slot, key: job.overdueAt.rawValue, tie: 0)
         unsafe identityUsage.add(count: 1, bytes: job.weight, for: job.owner.span.bytes)
+        if !job.unrepaired.isEmpty { failingCount += 1 }
         digest &+= job.digest
     }
 
@@ -87,6 +90,7 @@ struct JobStore: Sendable {
         byOwnerAndEviction.remove(job, at: slot)
         byOverdueTime.remove(slot)
         unsafe identityUsage.add(count: -1, bytes: -job.weight, for: job.owner.span.bytes)
+        if !job.unrepaired.isEmpty { failingCount -= 1 }
         digest &-= job.digest
         return true
     }
@@ -107,6 +111,9 @@ struct JobStore: Sendable {
         }
         let counts = [byName.count, byEviction.count, byOwnerAndEviction.count, byOverdueTime.count]
         if counts.contains(where: { $0 != stored }) { violations.append("\(stored) jobs have \(counts) index entries") }
+        if failingCount != jobs.count(where: { $0?.unrepaired.isEmpty == false }) {
+            violations.append("the number of failing jobs is wrong")
+        }
         if sum != digest { violations.append("the digest of the jobs is wrong") }
         return violations
     }

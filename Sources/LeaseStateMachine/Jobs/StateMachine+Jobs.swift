@@ -1,4 +1,4 @@
-package import LeaseModel
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Scheduled jobs: work that needs to succeed only once for each occurrence, whichever client does it.
@@ -83,10 +83,10 @@ extension StateMachine {
     // MARK: Runs
 
     /// Records the success or the failure of a holder that ends, if it is the run of a job.
-    mutating func recordRun(of slot: ClaimSlot, _ reason: EndReason, hasSucceeded: Bool) {
+    mutating func recordRun(of slot: ClaimSlot, _ end: TenureEnd) {
         let (claim, details) = (claimStore.claims[slot], claimStore.details(ofClaim: slot))
-        // A cancel ends a grant that its client never used. After a transfer, the successor does the work.
-        guard details.isRun, !isRestored(claim.id), reason != .cancelled, reason != .transferred else { return }
+        guard details.isRun, !isRestored(claim.id), end.reason.endsRun else { return }
+        let hasSucceeded = end.note == .succeeded
         claimStore.work += Work.jobRun
         // The acquire has made room for a new job.
         var job =
@@ -94,7 +94,8 @@ extension StateMachine {
             ?? Job(
                 name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.identity(ofClaim: slot).array,
                 awaitedSince: logTime, lastRunAt: logTime)
-        let run = JobRun(endingRun(of: slot), reason: reason, isForced: details.job.isForced)
+        if settings.hasLevel2, job.ledger == nil { job.ledger = Job.Ledger(unrepaired: job.unrepaired) }
+        let run = JobRun(endingRun(of: slot), reason: end.reason, isForced: details.job.isForced, details: end.details)
         marks.hit(!hasSucceeded ? .jobFailureRecorded : run.isForced ? .forcedSuccessRecorded : .completionRecorded)
         job.record(run, hasSucceeded: hasSucceeded, period: details.job.period, at: logTime)
         jobStore.store(job)
@@ -155,35 +156,5 @@ extension StateMachine {
         let wasKnown = jobStore.remove(named: name)
         if wasKnown { marks.hit(.jobForgotten) }
         return .jobForgotten(wasKnown: wasKnown)
-    }
-
-    // MARK: Reads
-
-    /// The last success of the job of a lease.
-    package func completion(ofLeaseNamed name: RawSpan) -> Completion? {
-        jobStore.job(named: name)?.lastSuccess?.tenure
-    }
-
-    /// The number of jobs that have not succeeded for a period and a quarter.
-    /// - Complexity: O(overdue jobs).
-    package var overdueJobCount: Int { jobStore.overdueCount(at: logTime) }
-
-    /// One page of the jobs whose names begin with `prefix` and come after `after`. A page ends after `limit` jobs or
-    /// about `maxBytes` of their encoding.
-    /// - Complexity: O(size of the page + log jobs).
-    package func jobPage(prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int) -> JobViewPage {
-        var (page, bytes) = (JobViewPage(jobs: []), 0)
-        jobStore.visit(prefix: prefix, after: after) { job in
-            page.hasMore = page.jobs.count >= min(max(limit, 1), Limits.leasesPerPage) || bytes >= maxBytes
-            guard !page.hasMore else { return false }
-            let view = JobView(
-                name: String(decoding: job.name, as: UTF8.self), period: job.period, lastSuccess: job.lastSuccess,
-                lastFailure: job.lastFailure, done: job.completions.map(\.occurrence),
-                overdueIn: job.period == .zero ? .zero : job.overdueAt - logTime)
-            bytes += view.maxEncodedBytes
-            page.jobs.append(view)
-            return true
-        }
-        return page
     }
 }

@@ -120,6 +120,9 @@ struct GroupStore: Sendable {
         return nil
     }
 
+    /// Makes the next reads compute all assignments again.
+    mutating func discardAssignments() { assignments.removeAll() }
+
     func cachedAssignment(of group: [UInt8]) -> Assignment? { assignments.first { $0.group == group } }
 
     mutating func cache(_ assignment: Assignment) {

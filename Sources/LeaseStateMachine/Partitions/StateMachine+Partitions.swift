@@ -106,10 +106,12 @@ extension StateMachine {
                     declined: claimStore.declinedPartitions(ofClaim: worker.newestClaim)))
             examinedClaims += Int(claimStore.claims[worker.newestClaim].valueLength) / 16
         }
+        var paused: [Int] = []
         for number in 0..<group.partitionCount {
             leaseName.removeLast(leaseName.count - name.count - 1)
             leaseName.append(contentsOf: String(number).utf8)
             unsafe scan.holders.append(firstHolder(ofLeaseNamed: leaseName.span.bytes))
+            if unsafe claimStore.pauseStore.covers(leaseName.span.bytes) { paused.append(Int(number)) }
         }
         // A lookup by name takes about four times as long as a step in a list.
         examinedClaims += 4 * scan.holders.count
@@ -117,6 +119,8 @@ extension StateMachine {
             holder == .none ? nil : claimStore.worker(ofClaim: holder).flatMap { scan.roster.indexes[$0.id] }
         }
         scan.assignment = PartitionAssignment(owners: owners, workers: scan.workers)
+        // No other worker could acquire these partitions, so their owners must not give them up.
+        for number in paused { scan.assignment.keep(number, at: owners[number]) }
         return scan
     }
 

@@ -29,10 +29,10 @@ extension ClaimStore {
         return self.capacity(ofClaim: holder == .none ? self[.lockDelayed, lease].first : holder) > 1
     }
 
-    /// Whether the lease has a waiter, and the capacities allow the first one to hold.
+    /// Whether the lease has a waiter, the capacities allow the first one to hold, and no pause forbids that.
     func hasSlotForFirstWaiter(ofLease lease: LeaseSlot) -> Bool {
         let first = self[.waiting, lease].first
-        return first != .none && hasFreeSlot(lease, forCapacity: capacity(ofClaim: first))
+        return first != .none && hasFreeSlot(lease, forCapacity: capacity(ofClaim: first)) && !isPaused(lease)
     }
 
     /// Whether a waiter may take over the slot of a holder. It must allow the slots that are taken. It must not

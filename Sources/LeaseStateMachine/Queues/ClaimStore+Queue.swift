@@ -53,8 +53,11 @@ extension ClaimStore {
     /// not ordered, because holders fail in any order.
     /// - Complexity: O(1) amortized. A transfer, and the next grant after it, take O(holders).
     mutating func link(_ slot: ClaimSlot) {
-        if claims[slot].details != .none, let capacity = countedCapacity(of: claims[slot]) {
-            capacityCounts.add(capacity: capacity, onLease: claims[slot].lease)
+        if claims[slot].details != .none {
+            if let capacity = countedCapacity(of: claims[slot]) {
+                capacityCounts.add(capacity: capacity, onLease: claims[slot].lease)
+            }
+            indexRunningJob(claims[slot], isRunning: true)
         }
         if claims[slot].phase == .holding, leases[claims[slot].lease].holders.count == 0 {
             // The usual case: the only holder.
@@ -103,8 +106,11 @@ extension ClaimStore {
 
     mutating func unlink(_ slot: ClaimSlot) {
         let claim = claims[slot]
-        if claim.details != .none, let capacity = countedCapacity(of: claim) {
-            capacityCounts.remove(capacity: capacity, onLease: claim.lease)
+        if claim.details != .none {
+            if let capacity = countedCapacity(of: claim) {
+                capacityCounts.remove(capacity: capacity, onLease: claim.lease)
+            }
+            indexRunningJob(claim, isRunning: false)
         }
         var list = self[claim.phase, claim.lease]
         if claim.previous == .none { list.first = claim.next } else { claims[claim.previous].next = claim.next }

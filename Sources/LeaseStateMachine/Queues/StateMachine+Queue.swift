@@ -188,7 +188,8 @@ extension StateMachine {
                 view.waiters.append(
                     QueueView.Waiter(
                         claimID: claim.id, label: Text.string(claimStore.holder(ofClaim: next)),
-                        remaining: claim.deadline - logTime, capacity: claimStore.capacity(ofClaim: next)))
+                        remaining: claim.deadline - logTime, capacity: claimStore.capacity(ofClaim: next),
+                        waited: claim.grantedAtWallTime == .zero ? nil : age(of: claim.grantedAtWallTime)))
             }
             next = claim.next
         }

@@ -145,7 +145,7 @@ extension StateMachine {
         }
         switch command.operation {
         case .acquire(let acquire): return isTakeover(ofLeaseNamed: acquire.name) ? .reserve : .ordinary
-        case .update, .transfer, .forgetJob: return .reserve
+        case .update, .transfer, .forgetJob, .pause, .resume: return .reserve
         case .writeRecord(let write):
             if write.deletes { return .renewalReserve }
             switch write.action {

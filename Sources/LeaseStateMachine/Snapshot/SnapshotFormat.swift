@@ -30,7 +30,9 @@ internal import LeaseholdBase
 ///     setting    key 2, value 8; all settings in the order of their keys
 ///     quota      limit 8, whether existing claims are still being counted 1, name length 1, last name counted,
 ///                prefix length 1, prefix; in the byte order of prefixes, after the settings
-///     rights     version of the rules 8; after the quotas, if there have ever been rules
+///     pause      end 8, paused at 8 in wall-clock time; prefix, author and note with two-byte lengths; in the byte order
+///                of prefixes, after the quotas
+///     rights     version of the rules 8; after the pauses, if there have ever been rules
 ///     rule       right 1, identity length 1, prefix length 1, identity, prefix; in the order of the list
 ///     block      identity; in byte order
 ///     credential      hash 32, id 8, created 8 in wall-clock time, identity length 1, creator length 1, note length 1,
@@ -50,11 +52,13 @@ internal import LeaseholdBase
 ///     ended      id 8, ended 8, name tag 4, identity tag 4, reason 1, note with its length; oldest first
 ///     tenure     claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in wall-clock time,
 ///                last renewal 8 in wall-clock time (zero if unknown), time without a leader 8,
-///                reason 1, name length 1, label length 1, note length 2, name, label, note,
+///                reason 1, name length 1, label length 1, note length 2, name, label, note with ``EndDetails``,
 ///                identity length 1, identity; in the order of recording
 ///     job        period 8, awaited since 8, last run 8, name and owner with two-byte lengths, last success and last
 ///                failure as ``JobRun``, count 1, each ``Completion``, count 1, each ``FailedAttempts``; after the tenures, in the
-///                byte order of names
+///                byte order of names. After a run at level 2, the ``EndDetails`` of the last success and the last
+///                failure, the token of the newest scheduled success 8, count 1, each unrepaired occurrence with a
+///                two-byte length, count 2, each hash 8
 ///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
 ///                two-byte length; after the jobs, in the byte order of names
 ///     end        total size of all payloads before this item 8, checksum of their checksums 4
@@ -130,6 +134,7 @@ enum SnapshotItemKind: UInt8 {
     case block = 14
     case credential = 15
     case storedRecord = 16
+    case pause = 17
 }
 
 struct SnapshotChunkHeader: Hashable {

@@ -29,6 +29,7 @@ extension SnapshotLoader {
         case (.endedClaim, .endedClaims): try readEndedClaim(&body)
         case (.tenure, .tenures): try readTenure(&body)
         case (.quota, .settings): try readQuota(&body)
+        case (.pause, .settings): try readPause(&body)
         case (.job, .tenures): try readJob(&body)
         case (.storedRecord, .tenures): try readStoredRecord(&body)
         case (.rights, .settings): rules.version = try body.uint64()

@@ -127,6 +127,7 @@ extension StateMachine {
             SnapshotFormat.endItem(start, in: &bytes)
         }
         quotaStore.encode(into: &bytes)
+        claimStore.pauseStore.encode(into: &bytes)
         rights.encodeItems(into: &bytes)
         unsafe chunks.add(bytes.span.bytes, to: .settings)
     }

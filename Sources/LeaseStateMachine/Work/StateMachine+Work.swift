@@ -41,6 +41,7 @@ extension StateMachine {
                 (recordStore.count + Int(pending.claims) + Int(clamping: settings.expirationsPerEntry)) * Work.reorder
         case .changeRights(.setRules(let rules, _)): work = rules.count * Work.rule
         case .forgetJob: work = Work.jobRun
+        case .pause, .resume: work = pauseChangeWork(pending: pending)
         case .holdQuarantine: work = waiterCount == 0 ? 0 : claimCount * Work.visit + waiterCount * Work.claimChange
         case .settings, .endQuarantine, .changeRights, .changeCredentials: work = 0
         }
@@ -70,7 +71,8 @@ extension StateMachine {
     /// - Returns: The total up to about `limit`, and the part of one entry.
     /// - Complexity: O(due claims), bounded by `limit`.
     package func estimatedDueWork(at time: LogTime, limit: Int) -> (total: Int, perEntry: Int) {
-        var (total, count) = (0, 0)
+        let endsPause = hasTimedPauses && claimStore.pauseStore.nextEnd <= time
+        var (total, count) = endsPause ? (pauseChangeWork(pending: PendingGrowth()), 1) : (0, 0)
         claimStore.dueHeap.visit(through: time.rawValue) { slot in
             // A renewal may have left the key outdated, whether the claim has expired since or not.
             total += Work.reorder

@@ -24,6 +24,7 @@ extension LeaseholdError {
         case .overloaded: self = .notDone(.unavailable(error.reason, retryAfter: nil))
         case .quarantined(let remaining): self = .notDone(.quarantined(remaining: Duration(remaining)))
         case .stateFull(let kind): self = .notDone(.stateFull(largest: kind.name))
+        case .paused(let pause): self = .refused(.paused(LeasePause(pause)))
         case .notWaiting: self = .refused(.notWaiting)
         case .transferBlocked: self = .refused(.transferBlocked)
         case .quotaExceeded(let prefix, let limit): self = .refused(.quotaExceeded(prefix: prefix, limit: limit))

@@ -66,6 +66,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .capacityMismatch: error = .capacityMismatch
         case .notSupported: error = .notSupported
         case .claimUnknown: error = .claimUnknown
+        case .paused(let pause): error = .paused(pause.core)
         case .notWaiting: error = .notWaiting
         case .transferBlocked: error = .transferBlocked
         case .quotaExceeded(let prefix, let limit): error = .quotaExceeded(prefix: prefix, limit: limit)

@@ -62,6 +62,8 @@ internal import LeaseholdBase
         case transferBlocked
         /// There are as many claims as an operator allows under this prefix of names. Running lock-delays count.
         case quotaExceeded(prefix: String, limit: UInt64)
+        /// An operator has paused the lease, and the call has not waited until the end.
+        case paused(LeasePause)
         /// No further member of the service may become unavailable.
         case budgetExceeded(service: String, available: Int, expected: Int)
         /// The ``DisruptionBudget`` can never be met, is always met, or refers to the lease itself.

@@ -59,6 +59,7 @@ extension ErrorCode {
         case .held: Traits(.busy, http: 409, exit: 75)
         case .inProgress: Traits(.busy, exit: 69)
         case .inUse: Traits(.busy, exit: 73)
+        case .paused: Traits(.busy, http: 409, exit: 75)
         case .quarantined: Traits(.busy, http: 503, exit: 69)
         case .quotaExceeded: Traits(.busy, http: 429, exit: 69)
         case .requestExpired: Traits(.busy, http: 410, exit: 79)

@@ -42,6 +42,7 @@ package enum ErrorCode: String, Hashable, Sendable, CaseIterable {
     case outcomeUnknown = "outcome_unknown"
     case overloaded
     case partitionCountMismatch = "partition_count_mismatch"
+    case paused
     case processesHidden = "processes_hidden"
     case quarantined
     case quotaExceeded = "quota_exceeded"

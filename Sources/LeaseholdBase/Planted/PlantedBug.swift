@@ -150,6 +150,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case expiredAttemptIgnored = "expired-attempt-ignored"
     case forcedRunCompletes = "forced-run-completes"
     case doneJobEvicted = "done-job-evicted"
+    case waiterGrantedDuringPause = "waiter-granted-during-pause"
 
     // MARK: Time
     case expiryByOwnClock = "expiry-by-own-clock"

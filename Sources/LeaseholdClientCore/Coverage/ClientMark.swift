@@ -99,4 +99,6 @@ package enum ClientMark: UInt8, CoverageMark {
     case duplicateConnectionClosed
     /// A client with leases connected to a second node.
     case spareDialed
+    /// A release was repeated without its reason, because the cluster was at level 1.
+    case failureReasonDropped
 }

@@ -40,9 +40,12 @@ extension ClientCore {
     package mutating func getStatus(
         of address: String? = nil, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        guard let address else { return try read(.status, isStale: true, timeout: timeout, now: now) }
+        guard let address else {
+            return try read(.status, isStale: true, timeout: timeout, now: now, encode: StatusRequest.encode)
+        }
         let target = try pinnedTarget(at: address)
-        let index = try submit(.read, asking: .status, of: target, timeout: timeout, now: now)
+        let index = try submit(
+            .read, asking: .status, of: target, timeout: timeout, now: now, encode: StatusRequest.encode)
         return requests.handle(index)
     }
 

@@ -83,6 +83,7 @@ extension ClientCore {
     private mutating func handleRefusal(_ refusal: Refusal, _ answered: AnsweredAttempt) {
         let request = answered.request
         requests[request].attempts.resolve(at: answered.position)
+        if refusal.code == .notSupported, repeatWithoutFailureReason(answered) { return }
         if requests[request].kind == .managedRenewal {
             let detail = refusal.message.isEmpty ? refusal.code.rawValue : refusal.message
             failures.record(EndpointFailure(.unconfirmed, detail), at: answered.endpoint, in: connections)
@@ -136,14 +137,14 @@ extension ClientCore {
         _ answer: borrowing ClientResponseView, to operation: RequestOperation
     ) throws(ByteDecodingError) -> RequestAnswer {
         switch (answer.header.kind, operation) {
-        case (.lease, .get): .lease(try LeaseResponse(decoding: answer.body))
-        case (.page, .list): .page(try LeasePageResponse(decoding: answer.body))
+        case (.lease, .get): .lease(try LeaseResponse(decoding: answer.body, details: answer.details))
+        case (.page, .list): .page(try LeasePageResponse(decoding: answer.body, details: answer.details))
         case (.records, .records): .records(try RecordsResponse(decoding: answer.body))
-        case (.jobs, .jobs): .jobs(try JobsResponse(decoding: answer.body))
-        case (.status, .status): .status(try NodeStatus(decoding: answer.body))
+        case (.jobs, .jobs): .jobs(try JobsResponse(decoding: answer.body, details: answer.details))
+        case (.status, .status): .status(try NodeStatus(decoding: answer.body, details: answer.details))
         case (.token, .token): .token(try TokenResponse(decoding: answer.body))
-        case (.history, .history): .history(try HistoryResponse(decoding: answer.body))
-        case (.queue, .queue): .queue(try QueueResponse(decoding: answer.body))
+        case (.history, .history): .history(try HistoryResponse(decoding: answer.body, details: answer.details))
+        case (.queue, .queue): .queue(try QueueResponse(decoding: answer.body, details: answer.details))
         case (.settings, .settings): .settings(try SettingsResponse(decoding: answer.body))
         case (.rights, .rights): .rights(try decodeRights(answer.body))
         case (.credentials, .credentials): .credentials(try CredentialsResponse(decoding: answer.body).page)
@@ -164,8 +165,23 @@ extension ClientCore {
     private mutating func handleInvalidRequest(_ error: LeaseError, _ answered: AnsweredAttempt) {
         let request = answered.request
         requests[request].attempts.resolve(at: answered.position)
+        if error == .notSupported, repeatWithoutFailureReason(answered) { return }
         guard requests[request].kind == .managedRenewal else { return giveUp(request, .declined(error)) }
         if requests[request].phase == .inFlight { retry(request, because: .unusableAnswer) }
+    }
+
+    /// Repeats a release whose reason the cluster does not support. Returns false for any other request.
+    private mutating func repeatWithoutFailureReason(_ answered: AnsweredAttempt) -> Bool {
+        guard requests[answered.request].message.hadFailureReason else { return false }
+        let wasRemoved = requests[answered.request].message.removeFailureReason()
+        // An earlier attempt with the reason may be refused after one without it was sent.
+        if answered.isNewest, wasRemoved {
+            context.marks.hit(.failureReasonDropped)
+            requests.makeReady(answered.request)
+        } else if answered.isNewest {
+            retry(answered.request, because: .unusableAnswer)
+        }
+        return true
     }
 
     // MARK: Outcomes of commands

@@ -8,8 +8,8 @@ package import LeaseholdWire
 extension ClientCore {
     /// Submits any command. It completes with its outcome; an acquire and a renewal complete like their own methods.
     ///
-    /// A client with an identity may leave out who forces an end. A managed lease of this client learns of such an end by
-    /// its next renewal, like any other.
+    /// A client with an identity may leave out who forces an end or pauses a prefix. A managed lease of this client learns
+    /// of a forced end by its next renewal, like any other.
     package mutating func submit(
         _ operation: Command.Operation, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
@@ -120,12 +120,15 @@ extension ClientCore {
     /// 60).
     /// - Parameter hasSucceeded: The work under the lease has succeeded, which the cluster records if the acquire named
     ///   an occurrence.
+    /// - Parameter failureReason: Why the work has failed. It is shortened, or dropped if the cluster cannot store it.
     package mutating func release(
-        _ claim: ClaimReference, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
+        _ claim: ClaimReference, hasSucceeded: Bool = false, failureReason: String = "", timeout: Nanoseconds? = nil,
+        now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
         let request = try submit(
             .command, hasSucceeded ? .complete(claim) : .release(claim), timeout: timeout, now: now)
+        if !hasSucceeded { requests[request].message.setFailureReason(failureReason) }
         endLocally(claim)
         return requests.handle(request)
     }
@@ -140,12 +143,14 @@ extension ClientCore {
 
     /// Releases a managed lease. Returns nil, and sends nothing, if it is already lost.
     package mutating func release(
-        _ lease: LeaseHandle, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
+        _ lease: LeaseHandle, hasSucceeded: Bool = false, failureReason: String = "", timeout: Nanoseconds? = nil,
+        now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
         guard let held = leases.index(of: lease) else { return nil }
         let claim = leases[held].claim.reference
         let request = try submit(
             .command, hasSucceeded ? .complete(claim) : .release(claim), timeout: timeout, now: now)
+        if !hasSucceeded { requests[request].message.setFailureReason(failureReason) }
         leases.lose(held, .released, &context)
         return requests.handle(request)
     }
@@ -268,7 +273,11 @@ extension Command.Operation {
             if end.claim.name.utf8.count > Limits.nameBytes { return .nameInvalid }
             return max(end.by.utf8.count, end.note.utf8.count) > Limits.noteBytes ? .malformed : nil
         case .quota(let quota): return (1...Limits.nameBytes).contains(quota.prefix.utf8.count) ? nil : .nameInvalid
-        case .forgetJob(let name): return (1...Limits.nameBytes).contains(name.utf8.count) ? nil : .nameInvalid
+        case .pause(let pause):
+            guard (1...Limits.nameBytes).contains(pause.prefix.utf8.count) else { return .nameInvalid }
+            return max(pause.by.utf8.count, pause.note.utf8.count) > Limits.noteBytes ? .malformed : nil
+        case .forgetJob(let name), .resume(let name):
+            return (1...Limits.nameBytes).contains(name.utf8.count) ? nil : .nameInvalid
         case .settings(let changes): return changes.count > Limits.settingsPerCommand ? .malformed : nil
         default: return nil
         }

@@ -39,6 +39,11 @@ struct RequestMessage: Sendable {
     /// Whether the command has got a new instance, because a copy of the process uses the old one.
     private(set) var hasMetCopy = false
 
+    /// See ``Command/failureReason``. Nil if the command never had one, and empty once it was removed.
+    private var failureReason: String?
+
+    var hadFailureReason: Bool { failureReason != nil }
+
     /// Whether the command carries a request ID.
     var needsID: Bool { traits.map { $0.deduplication != .never } ?? false }
 
@@ -66,6 +71,20 @@ struct RequestMessage: Sendable {
         assert(operation == .command && id == nil, "a command never changes under its ID")
         traits = command.traits
         self.command = command
+    }
+
+    /// Adds the reason to a release. Any text is accepted, and an empty one is none.
+    mutating func setFailureReason(_ text: String) {
+        assert(id == nil, "the reason is set before the first attempt")
+        if !text.isEmpty { failureReason = Command.failureReason(from: text) }
+    }
+
+    /// Leaves the reason out of later attempts, which keep their ID. Returns whether it was still there.
+    mutating func removeFailureReason() -> Bool {
+        guard failureReason?.isEmpty == false else { return false }
+        failureReason = ""
+        if !body.isEmpty { Command.removeFailureReason(from: &body) }
+        return true
     }
 
     /// Makes the message the cancel of an acquire whose outcome is unknown.
@@ -113,6 +132,10 @@ struct RequestMessage: Sendable {
             end.by = sender.identity
             operation = .forceEnd(end)
         }
+        if case .pause(var pause) = operation, pause.by.isEmpty {
+            pause.by = sender.identity
+            operation = .pause(pause)
+        }
         // A caller with its own ID may repeat the acquire through another client, which has another nonce.
         if let senderNonce = sender.nonce, callerID == nil, case .acquire(var acquire) = operation {
             nonce = senderNonce
@@ -122,7 +145,9 @@ struct RequestMessage: Sendable {
         let header = RequestHeader(
             request: newID, lowestUnanswered: callerID?.lowestUnanswered ?? sequences.lowestUnanswered,
             newestSeen: callerID?.newestSeen ?? sender.newestLogTime, identity: sender.identity)
-        Command(header, operation).encode(into: &body)
+        var encoded = Command(header, operation)
+        if let failureReason { encoded.failureReason = failureReason }
+        encoded.encode(into: &body)
     }
 
     private mutating func encodeCallerRenewal(identity: String) {

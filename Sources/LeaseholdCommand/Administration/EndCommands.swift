@@ -61,6 +61,18 @@ extension Flag {
     ]
 }
 
+/// The author of an operator's command. It is empty if the client has an identity, which it then fills in.
+var defaultAuthor: String { DialCertificates.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : "" }
+
+extension Arguments {
+    /// The value of a flag that the cluster stores as an author or a note.
+    func line(_ flag: String) throws(CommandError) -> String? {
+        guard let text = text(flag) else { return nil }
+        guard ForcedEnd.isValidText(text) else { throw CommandError(.usage, "--\(flag) takes \(ForcedEnd.textRule)") }
+        return text
+    }
+}
+
 /// Ends the given claim, or the only one that holds the lease.
 private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(CommandError) -> Int32 {
     let isBulk = arguments.text("prefix") != nil || arguments.text("identity") != nil
@@ -68,14 +80,9 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     else {
         throw CommandError(.usage, "give either NAME, with --claim if needed, or --prefix or --identity, with --force")
     }
-    // The client fills in its identity, if it has one.
-    let process = DialCertificates.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : ""
-    let by = arguments.text("by") ?? process
     guard arguments.text("by") != "" else { throw CommandError(.usage, "--by must not be empty") }
-    for flag in ["by", "note"] where !ForcedEnd.isValidText(arguments.text(flag) ?? "") {
-        throw CommandError(.usage, "--\(flag) takes \(ForcedEnd.textRule)")
-    }
-    let note = arguments.text("note") ?? ""
+    let by = try arguments.line("by") ?? defaultAuthor
+    let note = try arguments.line("note") ?? ""
     guard !isBulk else {
         var revocation = try BulkRevocation(arguments, mode: end, by: by, note: note)
         return try revocation.run()

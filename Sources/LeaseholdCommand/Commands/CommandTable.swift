@@ -11,7 +11,7 @@ extension CommandGroup {
             "Use services and records",
             [.serviceRegister, .serviceMembers, .recordGet, .recordList, .recordPut, .recordDelete]),
         CommandGroup(
-            "End and limit leases", [.revoke, .quotaList, .quotaSet, .settingsList, .settingsSet]),
+            "End and limit leases", [.revoke, .pause, .resume, .quotaList, .quotaSet, .settingsList, .settingsSet]),
         CommandGroup(
             "Operate a cluster",
             [

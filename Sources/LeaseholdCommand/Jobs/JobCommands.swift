@@ -10,10 +10,11 @@ extension Subcommand {
         name: "job list",
         parameters: [.optional("PREFIX")],
         flags: Flag.client,
-        summary: "Show scheduled jobs with their last success and failure.",
+        summary: "Show scheduled jobs: which run, which fail, and why.",
         details: """
-            A job is listed from the end of its first run with --once-per or --once-for. It is failing if its last run
-            has failed, and overdue if it has not succeeded for a period and a quarter. Times are in UTC.
+            A job is listed from its first run with --once-per or --once-for. A periodic job is failing until the failed
+            occurrence, a later scheduled run or a forced run has succeeded, and overdue if it has not succeeded for a
+            period and a quarter. Any other job is failing if its last run has failed. Times are in UTC.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -24,6 +25,7 @@ extension Subcommand {
         let prefix = arguments.positionals.first ?? ""
         var session = try ClientSession(arguments)
         var jobs: [JobView] = []
+        var pauses: [Pause] = []
         while true {
             session.resetDeadline()
             let after = jobs.last?.name ?? ""
@@ -32,14 +34,19 @@ extension Subcommand {
             }
             guard case .jobs(let response) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
             jobs += response.page.jobs
+            pauses = response.pauses
             guard response.page.hasMore, !response.page.jobs.isEmpty else { break }
         }
-        try arguments.output.write(.array(jobs.map(\.json))) {
-            var table = Table([
-                .text("name"), .text("period"), .text("state"), .text("last success"), .text("last failure"),
-            ])
-            for job in jobs { table.append(job.tableRow) }
-            return table.text
+        try arguments.output.write(.array(jobs.map { $0.json(pauses: pauses) })) {
+            let showsRunning = jobs.contains { $0.running != nil }
+            var table = Table(
+                [.text("name"), .text("period"), .text("state"), .text("last success"), .text("last failure")]
+                    + (showsRunning ? [.text("running since")] : []))
+            for job in jobs {
+                let row = job.tableRow(isPaused: !pauses.covering(job.name).isEmpty)
+                table.append(row + (showsRunning ? [job.running?.text ?? ""] : []))
+            }
+            return table.text + pauses.notice
         }
         return 0
     }
@@ -74,20 +81,44 @@ extension Subcommand {
 }
 
 extension JobView {
-    fileprivate var tableRow: [String] {
+    fileprivate func tableRow(isPaused: Bool) -> [String] {
         let day = Nanoseconds.seconds(86_400)
         let isInDays = period > day && period.rawValue % day.rawValue == 0
         return [
             name, period == .zero ? "" : isInDays ? "\(period.rawValue / day.rawValue)d" : formatDuration(period),
-            isOverdue ? "overdue" : isFailing ? "failing" : "ok", lastSuccess.map { $0.text(notes: []) } ?? "",
-            lastFailure.map { $0.text(notes: [$0.cause]) } ?? "",
+            state(isPaused: isPaused), lastSuccess.map { $0.text(hasFailed: false) } ?? "",
+            lastFailure.map { $0.text(hasFailed: true) } ?? "",
         ]
+    }
+
+    private func state(isPaused: Bool) -> String {
+        // The last failure may be that of a catch-up, and need not be the one to repair.
+        let isLastFailure = unrepairedOccurrences == [lastFailure?.tenure.occurrence ?? ""]
+        let failing = isLastFailure ? "failing" : "failing for \(unrepairedOccurrences.joined(separator: " and "))"
+        let states = [(isOverdue, "overdue"), (isFailing, failing), (running != nil, "running"), (isPaused, "paused")]
+            .filter(\.0).map(\.1)
+        return states.isEmpty ? "ok" : states.joined(separator: ", ")
+    }
+}
+
+extension RunningJob {
+    fileprivate var text: String {
+        let notes = [
+            formatRemaining(details.duration), isForced ? "forced" : nil,
+            details.revocation.map { "revoked" + $0.attribution },
+        ]
+        return "\(calendarTime(details.grantedAt)) \(holder) for \(details.occurrence)"
+            + " (\(notes.compactMap(\.self).joined(separator: ", ")))"
     }
 }
 
 extension JobRun {
-    fileprivate func text(notes: [String]) -> String {
-        let notes = notes + (isForced ? ["forced"] : [])
+    fileprivate func text(hasFailed: Bool) -> String {
+        var notes: [String] = []
+        if let revocation = details.revocation { notes.append("revoked" + revocation.attribution) }
+        if hasFailed, notes.isEmpty { notes.append(cause) }
+        if !details.failureReason.isEmpty { notes.append(details.failureReason) }
+        if isForced { notes.append("forced") }
         return "\(calendarTime(tenure.endedAt)) \(tenure.holder) for \(tenure.occurrence)"
             + (notes.isEmpty ? "" : " (\(notes.joined(separator: ", ")))")
     }

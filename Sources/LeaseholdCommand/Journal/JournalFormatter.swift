@@ -136,6 +136,9 @@ package enum JournalFormatter {
             (write.content.map { "write \($0.count) bytes to" } ?? "delete") + " the record of \(write.name)"
                 + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim)"
         case .forgetJob(let name): "forget the job \(name)"
+        case .pause(let pause):
+            "pause \(pause.prefix) by \(pause.by)" + (pause.duration.map { " for \(formatDuration($0))" } ?? "")
+        case .resume(let prefix): "resume \(prefix)"
         case .endQuarantine: "end the quarantine"
         case .holdQuarantine(let restarts): restarts ? "restart the quarantine" : "hold the quarantine"
         case .changeRights(.setRules(let rules, _)): "set \(rules.count) rules"

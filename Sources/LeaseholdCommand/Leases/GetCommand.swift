@@ -10,7 +10,7 @@ extension Subcommand {
         name: "get",
         parameters: [.required("NAME")],
         flags: [.stale, .boolean("wide", "show claim IDs and the queue too; not with --stale")] + Flag.client,
-        summary: "Show who holds a lease.",
+        summary: "Show who holds a lease, and since when.",
         details: """
             If nobody holds the lease, the command prints its result, and exits with 66. The lock-delay of a former holder
             can still block the lease. The result lists such lock-delays.
@@ -24,14 +24,15 @@ extension Subcommand {
         }
         var session = try ClientSession(arguments)
         let answer = try session.get(arguments.positionals[0], stale: isStale)
-        var report = LeaseReport(answer.lease, answer.metadata, stale: isStale)
+        var report = LeaseReport(answer.lease, answer.metadata, stale: isStale, pauses: answer.pauses)
         report.lastSuccess = .some(answer.completion)
         if arguments.has("wide") {
             report.queue = try session.queue(of: arguments.positionals[0])
         }
         try arguments.output.write(report.json) { report.table }
         guard !answer.lease.holders.isEmpty else {
-            throw CommandError(.notFound, answer.lease.vacancyMessage)
+            let paused = answer.pauses.endingLast.map { "nobody holds \(answer.lease.name), and \($0.summary)" }
+            throw CommandError(.notFound, paused ?? answer.lease.vacancyMessage)
         }
         return 0
     }

@@ -5,7 +5,9 @@ internal import LeaseholdWire
 
 extension LeaseReport {
     /// The text form of a single lease. An exclusive lease shows its claim only together with the queue.
-    package var table: String {
+    package var table: String { claimTables + pauses.notice }
+
+    private var claimTables: String {
         let isWide = queue != nil
         var fields = [("name", lease.name), ("held", lease.holders.isEmpty ? "no" : "yes")]
         if isWide { fields.append(("index", "\(index)")) }
@@ -24,14 +26,13 @@ extension LeaseReport {
                 ("holder", holder.label), ("token", "\(holder.token)"),
                 ("remaining", formatRemaining(holder.remaining)),
             ]
+            fields += holder.details?.fields ?? []
             if !holder.value.isEmpty { fields.append(("value", holder.valueText)) }
             return fieldTable(fields)
         }
         var text = fieldTable(fields)
         if !lease.holders.isEmpty {
-            var table = Table(Self.columns)
-            for holder in lease.holders { table.append(Self.cells(of: holder)) }
-            text += "\n" + table.text
+            text += "\n" + holderTable.text
         }
         if !lease.lockDelays.isEmpty {
             var table = Table([.text("lock-delay of"), .number("token"), .number("claim"), .number("remaining")])
@@ -41,11 +42,13 @@ extension LeaseReport {
             text += "\n" + table.text
         }
         if let queue, !queue.isEmpty {
-            var table = Table([.text("waits"), .number("claim"), .number("capacity"), .number("remaining")])
+            var table = Table([
+                .text("waits"), .number("claim"), .number("capacity"), .number("remaining"), .number("waited"),
+            ])
             for waiter in queue {
                 table.append([
                     waiter.label, "\(waiter.claimID)", Self.text(capacity: waiter.capacity),
-                    formatRemaining(waiter.remaining),
+                    formatRemaining(waiter.remaining), waiter.waited.map { formatRemaining($0) } ?? "",
                 ])
             }
             text += "\n" + table.text
@@ -53,14 +56,30 @@ extension LeaseReport {
         return text
     }
 
+    /// The holders, with a further column for each detail that any of them has.
+    private var holderTable: Table {
+        let details: [(title: String, text: (HolderDetails) -> String)] = [
+            ("identity", \.identity), ("occurrence", \.occurrence), ("ending", \.revocationText),
+        ]
+        let shown = details.filter { detail in lease.holders.contains { $0.details.map(detail.text)?.isEmpty == false }
+        }
+        var table = Table(Self.columns + shown.map { .text($0.title) })
+        for holder in lease.holders {
+            table.append(Self.cells(of: holder) + shown.map { holder.details.map($0.text) ?? "" })
+        }
+        return table
+    }
+
     private static let columns: [Table.Column] = [
-        .text("holder"), .number("token"), .number("claim"), .number("capacity"), .number("remaining"), .text("value"),
+        .text("holder"), .number("token"), .number("claim"), .number("capacity"), .number("held for"),
+        .number("remaining"), .text("value"),
     ]
 
     private static func cells(of holder: LeaseView.Holder) -> [String] {
         [
             holder.label, "\(holder.token)", "\(holder.claimID)", text(capacity: holder.capacity),
-            formatRemaining(holder.remaining), holder.valueText,
+            holder.details.map { formatRemaining($0.duration) } ?? "", formatRemaining(holder.remaining),
+            holder.valueText,
         ]
     }
 
@@ -73,9 +92,9 @@ extension LeaseReport {
         var rows = lease.holders.map(Self.cells)
         for delay in lease.lockDelays {
             let remaining = formatRemaining(delay.remaining)
-            rows.append(["(lock-delay of \(delay.label))", "\(delay.token)", "\(delay.claimID)", "", remaining, ""])
+            rows.append(["(lock-delay of \(delay.label))", "\(delay.token)", "\(delay.claimID)", "", "", remaining, ""])
         }
-        if rows.isEmpty, lease.waiterCount > 0 { rows = [["(\(lease.waiterCount) waiting)", "", "", "", "", ""]] }
+        if rows.isEmpty, lease.waiterCount > 0 { rows = [["(\(lease.waiterCount) waiting)", "", "", "", "", "", ""]] }
         return rows.map { [lease.name, version] + $0 }
     }
 }
@@ -83,4 +102,17 @@ extension LeaseReport {
 extension LeaseView.Holder {
     /// The value as text, or in Base64 if it is not text.
     var valueText: String { LeaseReport.text(value) ?? "base64:" + base64(value) }
+}
+
+extension HolderDetails {
+    /// When the lease was granted, and how long ago.
+    var sinceText: String { "\(calendarTime(grantedAt)) UTC (\(formatRemaining(duration)))" }
+
+    fileprivate var revocationText: String { revocation.map { "revoked" + $0.attribution } ?? "" }
+
+    /// The fields of a single holder that have a value.
+    fileprivate var fields: [(String, String)] {
+        [("since", sinceText), ("identity", identity), ("occurrence", occurrence), ("ending", revocationText)]
+            .filter { !$1.isEmpty }
+    }
 }

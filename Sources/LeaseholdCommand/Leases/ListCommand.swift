@@ -25,7 +25,10 @@ extension Subcommand {
         var after = ""
         while true {
             let answer = try session.list(arguments.positionals.first ?? "", after: after, stale: isStale)
-            for lease in answer.page.leases { listing.append(LeaseReport(lease, answer.metadata, stale: isStale)) }
+            for lease in answer.page.leases {
+                listing.append(LeaseReport(lease, answer.metadata, stale: isStale, pauses: answer.pauses))
+            }
+            listing.pauses = answer.pauses
             guard answer.page.hasMore, let last = answer.page.leases.last else { break }
             after = last.name
         }
@@ -57,6 +60,8 @@ package struct LeaseListWriter: Sendable {
     private var lines = ""
     private var table = Table(LeaseReport.listColumns)
     private var count = 0
+    /// The pauses that follow the table.
+    var pauses: [Pause] = []
 
     /// Creates an empty list.
     package init(format: OutputFormat) { self.format = format }
@@ -74,7 +79,7 @@ package struct LeaseListWriter: Sendable {
     /// The complete text.
     package var text: String {
         switch format {
-        case .table: table.isEmpty ? "no lease is held\n" : table.text
+        case .table: (table.isEmpty ? "no lease is held\n" : table.text) + pauses.notice
         case .json: "[" + lines + "]\n"
         case .jsonl: lines
         }

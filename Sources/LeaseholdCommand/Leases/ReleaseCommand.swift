@@ -8,7 +8,7 @@ extension Subcommand {
     static let release = Subcommand(
         name: "release",
         parameters: [.required("NAME")],
-        flags: [.claim] + Flag.client,
+        flags: [.claim, .value("reason", "TEXT", "why the work has failed, for the history")] + Flag.client,
         summary: "Release a lease.",
         details: """
             Releases the given claim and no other. A repeated release succeeds. If the lease was lost before, the command
@@ -25,7 +25,8 @@ extension Subcommand {
         let claim = try arguments.claimID()
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.release(ClaimReference(id: claim, name: name), now: now)
+            try core.release(
+                ClaimReference(id: claim, name: name), failureReason: arguments.text("reason") ?? "", now: now)
         }
         guard case .outcome(.released(_, let reason)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)

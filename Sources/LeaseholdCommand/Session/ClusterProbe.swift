@@ -343,7 +343,7 @@ extension ClusterProbe {
             case .response:
                 let response = try ClientResponseView(decoding: body)
                 switch response.header.kind {
-                case .status: self = .status(try NodeStatus(decoding: response.body))
+                case .status: self = .status(try NodeStatus(decoding: response.body, details: response.details))
                 case .initialization:
                     let (responder, result) = try InitializeResponder.decode(response.body)
                     self = .initialization(responder, result)
@@ -399,6 +399,8 @@ extension ClusterProbe {
         if case .initialize(let initialize) = question {
             header.operation = .initialize
             initialize.encode(into: &body)
+        } else {
+            StatusRequest.encode(into: &body)
         }
         guard unsafe header.encodeFrame(body: body.span.bytes, into: &request) else { return }
         loop.send(request, to: connection)

@@ -22,6 +22,7 @@ extension CommandError {
         case .refused(.capacityMismatch): self.init(LeaseError.capacityMismatch)
         case .refused(.quotaExceeded(let prefix, let limit)):
             self.init(LeaseError.quotaExceeded(prefix: prefix, limit: limit))
+        case .refused(.paused(let pause)): self.init(LeaseError.paused(pause.core))
         case .refused: self.init(error.errorCode, error.reason)
         case .notDone(.quarantined(let remaining)): self.init(LeaseError.quarantined(remaining: Nanoseconds(remaining)))
         case .notDone(.denied): self.init(.denied, error.reason)

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 package import LeaseholdReports
 internal import LeaseholdWire
@@ -17,6 +18,7 @@ extension ClusterStatus {
                 "all nodes support level \(availableLevel): when you no longer need a rollback, run leasehold node raise-level"
             )
         }
+        lines += pauses.map(\.summary)
         lines += problems.isEmpty ? ["no problems"] : [""] + problems.map(\.description)
         let text = lines.map(printable).map { (isWide ? $0 : Self.wrapped($0)) + "\n" }.joined()
         return "cluster \(cluster)\n\n\(isWide ? wideTable : narrowTable)\n\(text)"

@@ -41,19 +41,21 @@ struct APICall: HTTPCall {
             throw .usage("with a key or a request ID, give 'claim': a retry could otherwise end the next holder")
         default: break
         }
-        let request = request
+        let (request, reason) = (request, channel.context.failureReason)
         try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
-            try Self.submit(request, to: &core, timeout: timeout, now: now)
+            try Self.submit(request, failureReason: reason, to: &core, timeout: timeout, now: now)
         }
         return nil
     }
 
     private static func submit(
-        _ request: APIRequest, to core: inout ClientCore, timeout: Nanoseconds, now: MonotonicTime
+        _ request: APIRequest, failureReason: String, to core: inout ClientCore, timeout: Nanoseconds,
+        now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         switch request {
         case .release(let claim, let hasSucceeded):
-            return try core.release(claim, hasSucceeded: hasSucceeded, timeout: timeout, now: now)
+            return try core.release(
+                claim, hasSucceeded: hasSucceeded, failureReason: failureReason, timeout: timeout, now: now)
         case .transfer(let claim, let successor):
             return try core.transfer(claim, to: successor, timeout: timeout, now: now)
         case .cancel(let cancel): return try core.cancel(cancel, timeout: timeout, now: now)
@@ -72,7 +74,8 @@ struct APICall: HTTPCall {
             return try core.listJobs(prefix: prefix, after: after, limit: limit, timeout: timeout, now: now)
         case .forgetJob(let name): return try core.submit(.forgetJob(name: name), timeout: timeout, now: now)
         case .records(let read): return try core.getRecords(read, timeout: timeout, now: now)
-        case .writeRecord(let write): return try core.writeRecord(write, timeout: timeout, now: now)
+        case .writeRecord(let write):
+            return try core.writeRecord(write, failureReason: failureReason, timeout: timeout, now: now)
         case .forceEnd(let end) where end.claim.id.rawValue == 0:
             return try core.get(name: end.claim.name, timeout: timeout, now: now)
         case .forceEnd(let end): return try core.submit(.forceEnd(end), timeout: timeout, now: now)
@@ -142,13 +145,16 @@ struct APICall: HTTPCall {
             let members = LeaseReport(found.lease, found.metadata, stale: stale).memberJSON
             return HTTPResponse(.object([("members", members), ("next", next(after: found.lease))]))
         case (.leases(_, _, _, let stale), .page(let page)):
-            let leases = page.page.leases.map { LeaseReport($0, page.metadata, stale: stale).json }
+            let leases = page.page.leases.map { LeaseReport($0, page.metadata, stale: stale, pauses: page.pauses).json }
             let last = page.page.hasMore ? page.page.leases.last?.name : nil
             return HTTPResponse(.object([("leases", .array(leases)), ("next", .nullable(last.map(JSON.string)))]))
         case (.jobs, .jobs(let found)):
             let last = found.page.hasMore ? found.page.jobs.last?.name : nil
             return HTTPResponse(
-                .object([("jobs", .array(found.page.jobs.map(\.json))), ("next", .nullable(last.map(JSON.string)))]))
+                .object([
+                    ("jobs", .array(found.page.jobs.map { $0.json(pauses: found.pauses) })),
+                    ("next", .nullable(last.map(JSON.string))),
+                ]))
         case (.forgetJob(let name), .outcome(.jobForgotten(let wasKnown))):
             guard wasKnown else { throw HTTPError(.notFound, "there is no such job") }
             return HTTPResponse(.jobForgotten(name))
@@ -178,7 +184,7 @@ struct APICall: HTTPCall {
     }
 
     private func json(_ found: LeaseResponse, queue: [QueueView.Waiter]?, stale: Bool) -> JSON {
-        var report = LeaseReport(found.lease, found.metadata, stale: stale)
+        var report = LeaseReport(found.lease, found.metadata, stale: stale, pauses: found.pauses)
         report.lastSuccess = .some(found.completion)
         report.queue = queue
         guard case .object(let members) = report.json else { return .null }

@@ -20,7 +20,8 @@ extension APIRoute {
         (
             "components",
             .object([
-                ("schemas", .object(schemas)), ("parameters", .object(retryFields.map { ($0.name, $0.openAPI) })),
+                ("schemas", .object(schemas)),
+                ("parameters", .object((retryFields + [reasonField]).map { ($0.name, $0.openAPI) })),
                 ("securitySchemes", .object(securitySchemes)),
             ])
         ),
@@ -56,7 +57,8 @@ extension APIRoute {
     private var openAPI: JSON {
         var outsideBody = hasName ? [APIParameter("name", .name, "the lease, service or group", isRequired: true)] : []
         if !hasJSONBody { outsideBody += parameters }
-        let shared = (method.isSafe ? [] : Self.retryFields).map {
+        let mayRelease = operation == .release || operation == .putRecord || operation == .deleteRecord
+        let shared = ((method.isSafe ? [] : Self.retryFields) + (mayRelease ? [Self.reasonField] : [])).map {
             JSON.object([("$ref", .string("#/components/parameters/\($0.name)"))])
         }
         let mayWait = operation == .acquire || operation == .renew
@@ -84,6 +86,10 @@ extension APIRoute {
         APIParameter("Leasehold-Cluster", .pattern("^[0-9a-fA-F]{32}$"), "the only cluster that may do the request"),
         APIParameter("Leasehold-Log-Time", .pattern("^[0-9]+$"), "the newest log time seen before the first attempt"),
     ]
+
+    private static let reasonField = APIParameter(
+        "Leasehold-Failure-Reason", .pattern("^.*$"),
+        "with a release: why the work has failed. The history keeps the first \(Limits.failureReasonBytes) bytes")
 
     private var requestName: String { APISchema.typeName(signature.id) + "Request" }
 

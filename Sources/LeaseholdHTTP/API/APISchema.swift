@@ -11,6 +11,7 @@ enum APISchema: String, CaseIterable {
     case grant, renewal, waitingClaim, renewalBatch
     case releaseResult, transferResult, cancelResult, updateResult, revokeResult, tokenStatus
     case holder, lockDelay, waiter, lease, listedLease, leasePage, member, memberPage, tenure, history
+    case pause, revocation, workResult, runningJob
     case record, recordPage, recordVersion, leaseEvent, recordEvent
     case completion, jobSuccess, jobFailure, job, jobPage, forgetResult
     case worker, partition, partitionGroup, assignment
@@ -71,9 +72,21 @@ enum APISchema: String, CaseIterable {
 
         case .lockDelay:
             .object(["claim": .one(.claimID), "token": .one(.token), "holder": .string, "remaining_ms": .integer])
-        case .holder: .object(Self.holderKeys, ["capacity": .one(.capacity)], optional: ["value_base64": .string])
+        case .holder:
+            .object(
+                Self.holderKeys, ["capacity": .one(.capacity)], Self.detailKeys, optional: ["value_base64": .string])
+        case .revocation: .object(["by": .string, "note": .string.orNull])
+        case .pause:
+            .object([
+                "prefix": .one(.leaseName), "by": .string, "note": .string.orNull, "paused_at_ms": .integer,
+                "remaining_ms": .integer.orNull,
+            ])
+        case .workResult: .extensibleEnum(WorkResult.allCases.map(\.rawValue))
         case .waiter:
-            .object(["claim": .one(.claimID), "holder": .string, "capacity": .one(.capacity), "remaining_ms": .integer])
+            .object([
+                "claim": .one(.claimID), "holder": .string, "capacity": .one(.capacity), "remaining_ms": .integer,
+                "waited_ms": .integer.orNull,
+            ])
         case .lease:
             .object(
                 Self.leaseKeys, ["last_success": .nullable(.completion), "next": .nullable(.claimID)],
@@ -89,6 +102,7 @@ enum APISchema: String, CaseIterable {
                     "token": .one(.token), "claim": .one(.claimID), "holder": .string, "identity": .string.orNull,
                     "granted_at_ms": .integer, "ended_at_ms": .integer, "duration_ms": .integer,
                     "renewed_at_ms": .integer.orNull, "without_leader_ms": .integer, "reason": .one(.endReason),
+                    "occurrence": .string.orNull, "result": .nullable(.workResult), "failure_reason": .string.orNull,
                 ])
         case .history: .object(["tenures": .list(.tenure)])
 
@@ -115,12 +129,19 @@ enum APISchema: String, CaseIterable {
             ])
 
         case .completion: .object(Self.runKeys)
-        case .jobSuccess: .object(Self.runKeys, ["forced": .boolean])
-        case .jobFailure: .object(Self.runKeys, ["forced": .boolean, "reason": .one(.failureReason)])
+        case .jobSuccess: .object(Self.runKeys, Self.endedRunKeys)
+        case .jobFailure:
+            .object(
+                Self.runKeys, Self.endedRunKeys, ["reason": .one(.failureReason), "failure_reason": .string.orNull])
+        case .runningJob:
+            .object(
+                ["holder": .string, "token": .one(.token), "claim": .one(.claimID), "forced": .boolean], Self.detailKeys
+            )
         case .job:
             .object([
                 "name": .one(.leaseName), "period_ms": .integer.orNull, "overdue": .boolean, "failing": .boolean,
                 "done": .string.inArray, "last_success": .nullable(.jobSuccess), "last_failure": .nullable(.jobFailure),
+                "unrepaired": .string.inArray, "running": .nullable(.runningJob), "pauses": .list(.pause),
             ])
         case .jobPage: .object(["jobs": .list(.job), "next": .nullable(.leaseName)])
         case .forgetResult: .object(["name": .one(.leaseName)])
@@ -158,7 +179,7 @@ enum APISchema: String, CaseIterable {
                 "cluster": .one(.clusterID), "quorum": .boolean, "leader": .integer.orNull, "voters": .integer,
                 "failures_tolerated": .integer.orNull, "declared": .integer.orNull,
                 "automation": .nullable(.automation), "level_available": .integer.orNull, "nodes": .list(.node),
-                "quarantine_ms": .integer, "problems": .list(.problem),
+                "quarantine_ms": .integer, "pauses": .list(.pause), "problems": .list(.problem),
             ])
         case .automation:
             .object(["state": .extensibleEnum(["idle", "working", "waiting", "paused"]), "message": .string])
@@ -183,10 +204,11 @@ enum APISchema: String, CaseIterable {
             .object(
                 ["error": .one(.errorCode), "class": .one(.errorClass), "message": .string],
                 optional: [
-                    "name": .one(.leaseName), "holder": .string.orNull, "token": .nullable(.token),
+                    "name": .one(.leaseName), "holder": .string.orNull, "token": .nullable(.decimal),
+                    "by": .string.orNull, "note": .string.orNull, "prefix": .one(.leaseName), "paused_at_ms": .integer,
                     "remaining_ms": .integer.orNull, "reason": .one(.endReason), "version": .one(.decimal),
                     "partition_count": .integer, "occurrence": .string, "attempts": .integer, "largest": .string,
-                    "claim": .one(.claimID),
+                    "claim": .matching("^c[0-9]{1,20}$"),
                     "granted_at_ms": .integer, "ended_at_ms": .integer, "newest": .nullable(.token),
                     "has_leader": .boolean, "predecessor": .nullable(.clusterID),
                 ])
@@ -204,7 +226,14 @@ enum APISchema: String, CaseIterable {
     private static let leaseKeys: JSONSchema.Keys = [
         "name": .one(.leaseName), "capacity": .one(.capacity), "holders": .list(.holder),
         "lock_delays": .list(.lockDelay), "waiter_count": .integer, "record_version": .nullable(.decimal),
-        "index": .integer,
+        "pauses": .list(.pause), "index": .integer,
+    ]
+    private static let detailKeys: JSONSchema.Keys = [
+        "identity": .string.orNull, "occurrence": .string.orNull, "granted_at_ms": .integer.orNull,
+        "duration_ms": .integer.orNull, "revocation": .nullable(.revocation),
+    ]
+    private static let endedRunKeys: JSONSchema.Keys = [
+        "forced": .boolean, "by": .string.orNull, "note": .string.orNull,
     ]
     private static let runKeys: JSONSchema.Keys = [
         "occurrence": .string, "holder": .string, "token": .one(.token), "claim": .one(.claimID),

@@ -17,6 +17,8 @@ struct AcquireCall: HTTPCall {
         case acquiring
         case renewing(ClaimReference, since: MonotonicTime)
         case following(ClaimReference, renewedAt: MonotonicTime)
+        /// The wait has ended, and a read shows whether a pause is the cause.
+        case explaining
     }
 
     var channel: CallChannel
@@ -69,6 +71,11 @@ struct AcquireCall: HTTPCall {
                 let held = core.acceptGrant(notice, renewedAt: renewedAt, now: now)
             else { return try renew(claim, &core, now) }
             return try handle(held.status, of: claim, held.granted?.record, until: held.heldUntil, &core, now)
+        case (.result(let result), .explaining):
+            guard case .done(.lease(let response)) = result, let pause = response.pauses.endingLast else {
+                throw waitEnded
+            }
+            throw channel.httpError(.paused(pause))
         case (.watch, _), (.timer, _): break
         }
         return .wait
@@ -83,6 +90,11 @@ struct AcquireCall: HTTPCall {
     }
 
     private static var advice: String { "it is being cancelled, and at worst holds the lease until its TTL has passed" }
+
+    private var waitEnded: HTTPError {
+        let message = "\(acquire.name) was not granted within the wait; try again with a new request"
+        return HTTPError(ErrorReport(.held, message, details: ErrorReport.noHolderDetails(name: acquire.name)))
+    }
 
     /// The error after the cluster may have created the claim. It must not say that nothing was done.
     private var unknownOutcome: HTTPError {
@@ -133,8 +145,13 @@ struct AcquireCall: HTTPCall {
             _ = try? core.release(claim, now: now)
         case (.ended(_, .alreadyDone), _), (.ended(_, .attemptsExhausted), _): break
         case (.ended(.cancelled, _), _) where isRepeatable && acquire.wait != .none:
-            let message = "\(acquire.name) was not granted within the wait; try again with a new request"
-            throw HTTPError(ErrorReport(.held, message, details: ErrorReport.noHolderDetails(name: acquire.name)))
+            step = .explaining
+            let name = acquire.name
+            let read: Void? = try? channel.submit(&core) { (core, timeout) throws(SubmissionError) in
+                try core.get(name: name, timeout: timeout, now: now)
+            }
+            guard read != nil else { throw waitEnded }
+            return .wait
         case (.ending, _):
             #if PLANTED_BUGS
             if planted(.revokedKeyedClaimReleased) { _ = try? core.release(claim, now: now) }

@@ -4,12 +4,14 @@ package import LeaseholdClientCore
 internal import LeaseholdReports
 internal import LeaseholdWire
 
-/// The fields of a header with which a caller makes its retries safe.
+/// The fields of a header with which a caller makes its retries safe, or explains a release.
 package struct CallerFields: Sendable {
     /// From `Idempotency-Key`, or from `Leasehold-Request` and its companions.
     package var requestID: CallerRequestID?
     /// The only cluster that may perform the request.
     package var cluster: ClusterID?
+    /// Why the work under a released claim has failed. It is a field, because older nodes refuse an unknown parameter.
+    package var failureReason = ""
 
     /// Creates the fields of a request that has none.
     package init() {}
@@ -24,6 +26,7 @@ package struct CallerFields: Sendable {
             cluster = ClusterID(high: high, low: low)
         }
         guard !request.method.isSafe else { return }
+        failureReason = request.value(of: "leasehold-failure-reason") ?? ""
         requestID = try numberedID(in: request)
         guard let key = request.value(of: "idempotency-key") else { return }
         guard requestID == nil else { throw .usage("give either Idempotency-Key or Leasehold-Request") }

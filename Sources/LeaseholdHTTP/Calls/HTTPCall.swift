@@ -73,6 +73,8 @@ package struct CallContext: Sendable {
     package var lastRenewal: LastRenewal?
     /// The ID under which the call sends its command, if the caller has chosen one.
     package var callerID: CallerRequestID?
+    /// See ``CallerFields/failureReason``.
+    var failureReason = ""
 
     package init(
         receivedAt: MonotonicTime, timeout: Nanoseconds

@@ -136,6 +136,7 @@ extension APIRequest {
     package func makeCall(_ fields: CallerFields, _ context: CallContext) -> any HTTPCall {
         var channel = CallChannel(context)
         channel.context.callerID = fields.requestID
+        channel.context.failureReason = fields.failureReason
         let call: any HTTPCall
         switch self {
         case .acquire(let acquire, let blocks): call = AcquireCall(acquire, blocks: blocks, channel)

@@ -92,7 +92,7 @@ struct ConsulWriteCall: HTTPCall {
                 throw HTTPError(.overloaded, "other clients keep changing the key: try again")
             }
             return try begin(&core, now)
-        case (.acquire, .held), (.release, .ended): return false
+        case (.acquire, .held), (.acquire, .paused), (.release, .ended): return false
         case (.acquire(let session), .ended): throw Self.invalid(session)
         case (_, .claimUnknown): throw .foreignSession
         default: break

@@ -13,16 +13,23 @@ extension AuditLog {
     mutating func writeEvents(of output: borrowing ApplyOutput, _ header: EntryHeader) {
         var forced: ClaimID?
         if output.isExecuted, case .endForced(let claim, .ended, _) = output.outcome { forced = claim }
+        for prefix in output.endedPauses {
+            write(Change(header: header, identity: ""), "resume", name: prefix, outcome: "expired")
+        }
+        var ends = output.tenureEnds[...]
         for event in output.events {
+            var end: TenureEnd?
+            if case .ended = event.kind, ends.first?.claimID == event.claimID { end = ends.popFirst() }
             switch event.kind {
             case .queued, .updated, .record: continue
             case .granted: write(event, of: output, "grant", header)
             case .ended where event.claimID == forced && output.revocationWithoutEvent == nil:
-                write(event, of: output, "revoke", outcome: "ended", header)
+                write(event, of: output, "revoke", outcome: "ended", end: end, header)
             // A waiter has never held the lease.
             case .ended where event.token.rawValue == 0: continue
-            case .ended(.transferred): write(event, of: output, "transfer", header)
-            case .ended(let reason): write(event, of: output, "end", outcome: reason.description, header)
+            case .ended(.transferred): write(event, of: output, "transfer", end: end, header)
+            case .ended(let reason):
+                write(event, of: output, "end", outcome: (end?.reason ?? reason).description, end: end, header)
             }
         }
         if let event = output.revocationWithoutEvent {
@@ -32,7 +39,7 @@ extension AuditLog {
 
     private mutating func write(
         _ event: AppliedEvent, of output: borrowing ApplyOutput, _ action: String, outcome: String = "",
-        _ header: EntryHeader
+        end: TenureEnd? = nil, _ header: EntryHeader
     ) {
         begin(header)
         lines.add("identity", output.identityBytes(of: event))
@@ -42,11 +49,16 @@ extension AuditLog {
         lines.add("claim", prefix: "c", digits: event.claimID.rawValue)
         lines.add("token", digits: event.token.rawValue)
         lines.add("holder", output.holderBytes(of: event))
-        if let note = event.note {
+        if let note = end?.details.revocation ?? event.note {
             lines.add("by", note.by)
             lines.add("note", note.note)
         }
         lines.add("outcome", outcome)
+        if let end {
+            lines.add("occurrence", end.details.occurrence)
+            lines.add("result", end.details.result(endedBy: end.reason, note: end.note)?.rawValue ?? "")
+            lines.add("failure_reason", end.details.failureReason)
+        }
         lines.end()
     }
 
@@ -89,6 +101,11 @@ extension AuditLog {
         // A leader repeats it every second, and the log of the node has the reason.
         case .holdQuarantine: break
         case .forgetJob(let name): write(change, "forget_job", name: name)
+        case .pause(let pause):
+            write(
+                change, "pause", name: pause.prefix, by: pause.by, note: pause.note,
+                outcome: pause.duration.map { formatDuration($0) } ?? "unlimited")
+        case .resume(let prefix): if outcome == .pauseChanged(wasPaused: true) { write(change, "resume", name: prefix) }
         case .changeRights(.setRules(let rules, _)):
             let replaced = output.replacedRules ?? []
             for rule in replaced where !rules.contains(rule) { write(change, "remove_rule", rule) }
@@ -116,7 +133,7 @@ extension AuditLog {
     }
 
     private mutating func write(
-        _ change: Change, _ action: String, subject: String = "", name: String = "", note: String = "",
+        _ change: Change, _ action: String, subject: String = "", name: String = "", by: String = "", note: String = "",
         outcome: String = ""
     ) {
         begin(change.header)
@@ -124,6 +141,7 @@ extension AuditLog {
         lines.add("action", action)
         lines.add("subject", subject)
         lines.add("name", name)
+        lines.add("by", by)
         lines.add("note", note)
         lines.add("outcome", outcome)
         lines.end()

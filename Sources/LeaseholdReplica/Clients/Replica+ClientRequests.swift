@@ -122,9 +122,11 @@ extension Replica {
             handleRead(operation ?? .get, body, requester, as: identity, now: now)
         case .checkIdentity: handleIdentityCheck(body, requester, as: identity, now: now)
         case .status:
-            let units = ReplicaLimits.statusBytes + health.statusTextBytes
+            let units = ReplicaLimits.statusBytes + health.statusTextBytes + machine.pauseCount * Pause.maxEncodedBytes
             guard admit(requester, as: identity, to: .localReads, units: units, isUrgent: true) != nil else { return }
-            respondStatus(to: requester, now: now)
+            let details =
+                StatusRequest.wantsDetails(body) ? Self.beginDetails(with: machine.pauses(readableBy: identity)) : nil
+            respondStatus(to: requester, details: details, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
         case .changeMembers: handleMembershipChange(body, requester, as: identity, now: now)
         case .initialize: handleInitializeRequest(body, requester, as: identity, now: now)
@@ -182,7 +184,7 @@ extension Replica {
         output.send(to: requester.connection) { header.encodeFrame(body: RawSpan(), into: &$0) }
     }
 
-    private mutating func respondStatus(to requester: Requester, now: TimeReading) {
+    private mutating func respondStatus(to requester: Requester, details: [UInt8]?, now: TimeReading) {
         let digest = machine.digest.rawValue
         var protectionStatus = protection.status
         protectionStatus.certificateRemaining = protection.certificateEnds.map { $0 - now.wall }
@@ -205,7 +207,7 @@ extension Replica {
         output.send(to: requester.connection) { bytes in
             let start = header.begin(in: &bytes)
             status.encode(into: &bytes)
-            FrameWriter.finish(at: start, in: &bytes)
+            ResponseHeader.finish(at: start, details: details, in: &bytes)
         }
     }
 }

@@ -9,7 +9,8 @@ extension StateMachine {
     func estimatedResponseBytes(_ operation: RequestOperation, _ body: RawSpan, for identity: RawSpan, isAllowed: Bool)
         -> Int
     {
-        if operation == .list || operation == .jobs { return ReplicaLimits.forwardedPageBytes }
+        let pauseBytes = pauseCount * Pause.maxEncodedBytes
+        if operation == .list || operation == .jobs { return ReplicaLimits.forwardedPageBytes + pauseBytes }
         if operation == .assignment, let request = try? AssignmentRequest(decoding: body) {
             // A node forwards this when its state and its rules are outdated. Only a group with hundreds of workers
             // exceeds a page, at most eightfold. That makes 8 MiB in flight, a quarter of the limit for a peer.
@@ -28,7 +29,7 @@ extension StateMachine {
             return unsafe 1_024 + (record(named: name.span.bytes)?.byteCount ?? 0)
         }
         if operation == .get, let request = try? GetRequest(decoding: body) {
-            return ReplicaLimits.forwardedResponseBytes + viewByteCount(ofLeaseNamed: request.name)
+            return ReplicaLimits.forwardedResponseBytes + viewByteCount(ofLeaseNamed: request.name) + pauseBytes
         }
         if operation == .history, let request = try? HistoryRequest(decoding: body) {
             return ReplicaLimits.forwardedResponseBytes + historyByteCount(ofLeaseNamed: request.name)

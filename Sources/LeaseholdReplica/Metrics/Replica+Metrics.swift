@@ -15,6 +15,9 @@ extension Replica {
         page.addGauge(
             "leasehold_jobs_overdue", "Scheduled jobs without a success for a period and a quarter.",
             machine.overdueJobCount)
+        page.addGauge(
+            "leasehold_jobs_failing", "Scheduled jobs with an unrepaired failure, unless its first retry is running.",
+            machine.failingJobCount)
         page.addGauge(ReservedNamespace.sessionMetric, "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_partitions_unowned", "Partitions that no worker owns.", machine.unownedPartitionCount)
         page.addGauge(

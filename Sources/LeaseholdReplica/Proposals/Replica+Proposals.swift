@@ -299,7 +299,7 @@ extension Replica {
         #endif
         if machine.hasPendingDeadlines { return machine.settings.pulse }
         let idle =
-            machine.hasJobs || machine.hasExpiringRecords
+            machine.hasJobs || machine.hasExpiringRecords || machine.hasTimedPauses
             ? ReplicaLimits.completionPulseInterval : machine.settings.retention / 4
         return max(machine.settings.pulse, idle)
     }

@@ -79,18 +79,22 @@ extension Replica {
         case .get:
             guard let request = try? GetRequest(decoding: body) else { throw .malformed }
             let query = ReadQuery.get(
-                name: try checked(request.name), after: request.after)
+                name: try checked(request.name), after: request.after, wantsDetails: request.wantsDetails)
             return (query, request.stale)
         case .list, .jobs:
             guard let request = try? ListRequest(decoding: body) else { throw .malformed }
             guard request.after.byteCount <= Limits.nameBytes else { throw .invalidName }
             let prefix = request.prefix.byteCount > 0 ? try checked(request.prefix) : []
             if operation == .jobs {
-                return (.jobs(prefix: prefix, after: request.after.copiedBytes, limit: request.limit), false)
+                return (
+                    .jobs(
+                        prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
+                        wantsDetails: request.wantsDetails), false
+                )
             }
             let query = ReadQuery.list(
                 prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
-                identitiesFor: request.wantsIdentities ? identity.copiedBytes : nil)
+                identitiesFor: request.wantsIdentities ? identity.copiedBytes : nil, wantsDetails: request.wantsDetails)
             return (query, request.stale)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { throw .malformed }
@@ -98,8 +102,8 @@ extension Replica {
         case .history, .queue:
             guard let request = try? HistoryRequest(decoding: body) else { throw .malformed }
             let name = try checked(request.name)
-            if operation == .queue { return (.queue(name: name), false) }
-            return (.history(name: name), false)
+            if operation == .queue { return (.queue(name: name, wantsDetails: request.wantsDetails), false) }
+            return (.history(name: name, wantsDetails: request.wantsDetails), false)
         case .records:
             guard let request = try? RecordsRequest(decoding: body) else { throw .malformed }
             guard request.after.utf8.count <= Limits.nameBytes else { throw .invalidName }
@@ -193,6 +197,7 @@ extension Replica {
         var examinedClaims = 0
         let metadata = ReadMetadata(index: appliedIndex, staleness: staleness)
         let frame: Int
+        var details: [UInt8]?
         switch query {
         case .members:
             respondMembers(to: requester)
@@ -201,16 +206,18 @@ extension Replica {
             respondToDeniedRequest(requester, with: error, isOfRead: isOfRead)
             return 0
         case .outcomeWithoutEntry: preconditionFailure("such a read is confirmed, and answered with its identity")
-        case .get(let name, let after):
+        case .get(let name, let after, let wantsDetails):
+            if wantsDetails { details = Self.beginDetails(with: unsafe machine.pauses(covering: name.span.bytes)) }
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .lease).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.encodeLease(
-                named: name.span.bytes, after: after, into: &output.bytes)
+                named: name.span.bytes, after: after, into: &output.bytes, details: &details)
             if let completion = unsafe machine.completion(ofLeaseNamed: name.span.bytes) {
                 completion.encode(into: &output.bytes)
             }
-        case .list(let prefix, let after, let limit, let reader):
+        case .list(let prefix, let after, let limit, let reader, let wantsDetails):
+            if wantsDetails { details = Self.beginDetails(with: unsafe machine.pauses(overlapping: prefix.span.bytes)) }
             frame = responseHeader(for: requester, .page).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             let includesIdentities =
@@ -219,7 +226,7 @@ extension Replica {
             examinedClaims = unsafe machine.encodeList(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
                 maxBytes: isForwarded(requester) ? ReplicaLimits.forwardedPageBytes : maxBytes,
-                includesIdentities: includesIdentities, into: &output.bytes
+                includesIdentities: includesIdentities, into: &output.bytes, details: &details
             )
         case .token(let token, let name):
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
@@ -229,16 +236,20 @@ extension Replica {
             let elapsed = raft.leaderLogTime.map { clock in clock - machine.logTime } ?? .zero
             unsafe machine.validity(of: token, ofLeaseNamed: name.span.bytes).advanced(by: elapsed)
                 .encode(into: &output.bytes)
-        case .history(let name):
+        case .history(let name, let wantsDetails):
+            if wantsDetails { details = [] }
             frame = responseHeader(for: requester, .history).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.encodeHistory(
-                ofLeaseNamed: name.span.bytes, into: &output.bytes)
-        case .queue(let name):
+                ofLeaseNamed: name.span.bytes, into: &output.bytes, details: &details)
+        case .queue(let name, let wantsDetails):
+            if wantsDetails { details = [] }
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .queue).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
-            unsafe machine.queue(ofLeaseNamed: name.span.bytes).encode(into: &output.bytes)
+            let queue = unsafe machine.queue(ofLeaseNamed: name.span.bytes)
+            queue.encode(into: &output.bytes)
+            details.modify { queue.encodeDetails(into: &$0) }
         case .records(let request):
             if !request.isPrefix {
                 examinedClaims = unsafe machine.claimCount(ofLeaseNamed: Array(request.name.utf8).span.bytes)
@@ -246,13 +257,15 @@ extension Replica {
             frame = responseHeader(for: requester, .records).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             readRecords(request, isForwarded: isForwarded(requester)).encode(into: &output.bytes)
-        case .jobs(let prefix, let after, let limit):
+        case .jobs(let prefix, let after, let limit, let wantsDetails):
+            if wantsDetails { details = Self.beginDetails(with: unsafe machine.pauses(overlapping: prefix.span.bytes)) }
             frame = responseHeader(for: requester, .jobs).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             let page = unsafe machine.jobPage(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
-                maxBytes: ReplicaLimits.forwardedPageBytes)
+                maxBytes: ReplicaLimits.forwardedPageBytes, includesFirstRuns: wantsDetails)
             page.encode(into: &output.bytes)
+            details.modify { page.encodeDetails(into: &$0) }
         case .settings(let reader):
             frame = responseHeader(for: requester, .settings).begin(in: &output.bytes)
             let quotas = machine.quotas.filter { use in
@@ -274,9 +287,15 @@ extension Replica {
             frame = responseHeader(for: requester, .readIndex).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
         }
-        FrameWriter.finish(at: frame, in: &output.bytes)
+        ResponseHeader.finish(at: frame, details: details, in: &output.bytes)
         output.send(from: start, to: requester.connection)
         return examinedClaims
+    }
+
+    static func beginDetails(with pauses: [Pause]) -> [UInt8] {
+        var details: [UInt8] = []
+        pauses.encode(into: &details)
+        return details
     }
 
     private func readRecords(_ request: RecordsRequest, isForwarded: Bool) -> RecordPage {

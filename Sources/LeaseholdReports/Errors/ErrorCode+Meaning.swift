@@ -137,6 +137,11 @@ extension ErrorCode {
             [hidden](../use/running-commands.md#hidden-processes) or would belong to \
             [another user](../use/running-commands.md#commands-that-need-root)
             """
+        case .paused:
+            """
+            An operator has [paused](../operate/managing-leases.md#pause-for-maintenance) the lease, and the call has not \
+            waited until the end. Try again later
+            """
         case .quarantined:
             """
             The cluster was restored from a backup and grants no leases yet. See [Back up and \
@@ -221,13 +226,15 @@ extension ErrorCode {
         case .stateFull: "`largest`: `leases`, `records`, `jobs` or `requests`"
         case .budgetExceeded: "`service` `available` `expected`"
         case .deadlock: "`name`"
-        case .lost: "`reason`, and `remaining_ms` during a grace period; `run` also `by` `note` `last_attempt`"
+        case .lost:
+            "`reason`; after a revocation `by` `note`, and `remaining_ms` until its end; `run` also `last_attempt`"
         case .held: "`name` `holder` `token` `remaining_ms`"
         case .forceRequired:
             "for `revoke`: `holder_count`. For rules: `holder_count` `holders` (`name` `claim` `identity`)"
         case .noQuorum: "`problems` for `status`"
         case .outcomeUnknown: "`name` `request` for an acquire"
         case .partitionCountMismatch: "`partition_count`"
+        case .paused: "`prefix` `by` `note` `paused_at_ms` `remaining_ms`"
         case .quarantined: "`remaining_ms`"
         case .staleToken: "`name` `token` `newest`"
         case .unhealthy: "`problems`"

@@ -17,6 +17,7 @@ extension ErrorReport {
                 ("remaining_ms", .number(max(0, held.remaining.milliseconds))),
             ]
         case .ended(let reason): (advice, details) = ("acquire the lease again", [("reason", .string(reason.code))])
+        case .paused(let pause): (advice, details) = ("try again when the pause has ended", pause.members)
         case .unrecognized: advice = "a newer node has sent it, so upgrade this program"
         case .capacityMismatch: advice = "use another name"
         case .claimUnknown: advice = "leasehold get --wide shows the current ones"
@@ -58,15 +59,24 @@ extension ErrorReport {
     package init?(notExtended status: ClaimStatus, _ claim: ClaimID, of name: String) {
         switch status {
         case .holding: return nil
-        case .ended(let reason, _): self.init(.ended(reason))
-        case .ending(let reason, let validFor, _):
+        case .ended(let reason, let note):
+            let ended = ErrorReport(.ended(reason))
+            guard let revocation = note?.revocation else {
+                self = ended
+                return
+            }
+            self.init(
+                .lost, LeaseError.describeEnd(reason.code + revocation.attribution) + "; acquire the lease again",
+                details: ended.details + note.authorMembers)
+        case .ending(let reason, let validFor, let note):
             self.init(
                 .lost,
-                "an administrator is ending the claim (\(reason.code)), in \(formatRemaining(validFor)) at the latest, "
+                "an administrator is ending the claim (\(reason.code)\(note?.attribution ?? "")), in "
+                    + "\(formatRemaining(validFor)) at the latest, "
                     + "so it was not extended; stop the work that depends on it, then release it",
                 details: [
                     ("reason", .string(reason.code)), ("remaining_ms", .number(max(0, validFor.milliseconds))),
-                ])
+                ] + note.authorMembers)
         case .unknown: self.init(LeaseError.claimUnknown)
         case .waiting(let position):
             self.init(

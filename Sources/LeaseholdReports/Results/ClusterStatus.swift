@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 package import LeaseholdWire
 
@@ -69,6 +70,9 @@ package struct ClusterStatus: Sendable {
         nodes.compactMap(\.status).max { $0.applied < $1.applied }?.quarantine ?? .zero
     }
 
+    /// The pauses, according to the node with the newest state.
+    package var pauses: [Pause] { nodes.compactMap(\.status).max { $0.applied < $1.applied }?.pauses ?? [] }
+
     /// The command level in force, according to the node with the newest state.
     package var level: UInt64 { nodes.compactMap { $0.status?.levels.active }.max() ?? 1 }
 
@@ -114,7 +118,7 @@ package struct ClusterStatus: Sendable {
             ),
             ("level_available", .nullable(availableLevel.map { .number($0) })),
             ("nodes", .array(nodes.map(json(of:)))),
-            ("quarantine_ms", .number(quarantineRemaining.milliseconds)),
+            ("quarantine_ms", .number(quarantineRemaining.milliseconds)), ("pauses", pauses.json),
             ("problems", .array(diagnosis.problems.map(\.json))),
         ])
     }

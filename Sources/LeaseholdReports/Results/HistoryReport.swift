@@ -23,8 +23,7 @@ package struct HistoryReport: Sendable {
                     ("renewed_at_ms", .nullable(tenure.renewedAt.map { .number($0.rawValue / 1_000_000) })),
                     ("without_leader_ms", .number(tenure.timeWithoutLeader.milliseconds)),
                     ("reason", .string(tenure.reason.code)),
-                    ("by", .nullable(tenure.note.flatMap { $0.by.isEmpty ? nil : .string($0.by) })),
-                    ("note", .nullable(tenure.note.flatMap { $0.note.isEmpty ? nil : .string($0.note) })),
+                    ("by", .text(tenure.revocation?.by ?? "")), ("note", .text(tenure.revocation?.note ?? "")),
                     (
                         "successor",
                         .nullable(
@@ -32,6 +31,8 @@ package struct HistoryReport: Sendable {
                                 $0.successor.rawValue > 0 ? .claim($0.successor) : nil
                             })
                     ), ("succeeded", .bool(tenure.note == .succeeded)),
+                    ("occurrence", .text(tenure.details.occurrence)), ("result", .text(tenure.result?.rawValue ?? "")),
+                    ("failure_reason", .text(tenure.details.failureReason)),
                 ])
             })
     }

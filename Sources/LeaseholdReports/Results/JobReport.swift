@@ -3,14 +3,32 @@ package import LeaseholdBase
 
 extension JobView {
     /// The job as `job list` writes it.
-    package var json: JSON {
+    /// - Parameter pauses: The pauses that the response has reported, for this job and for others.
+    package func json(pauses: [Pause]) -> JSON {
         .object([
             ("name", .string(name)), ("period_ms", period == .zero ? .null : .number(period.milliseconds)),
             ("overdue", .bool(isOverdue)),
-            ("failing", .bool(isFailing)), ("done", .array(done.map(JSON.string))),
+            ("failing", .bool(isFailing)), ("unrepaired", .array(unrepairedOccurrences.map(JSON.string))),
+            ("done", .array(done.map(JSON.string))), ("running", .nullable(running.map(\.json))),
             ("last_success", .nullable(lastSuccess.map { .object($0.members) })),
-            ("last_failure", .nullable(lastFailure.map { .object($0.members + [("reason", .string($0.cause))]) })),
+            ("last_failure", .nullable(lastFailure.map { .object($0.members + $0.failureMembers) })),
+            ("pauses", pauses.covering(name).json),
         ])
+    }
+
+    /// The failed occurrences that keep the job failing. With an older node, that of its last run.
+    package var unrepairedOccurrences: [String] {
+        unrepaired ?? (isFailing ? [lastFailure?.tenure.occurrence].compactMap(\.self) : [])
+    }
+}
+
+extension RunningJob {
+    fileprivate var json: JSON {
+        let claim: [JSON.Member] = [
+            ("holder", .string(holder)), ("token", .decimalString(token.rawValue)), ("claim", .claim(claimID)),
+            ("forced", .bool(isForced)),
+        ]
+        return .object(claim + Optional(details).members)
     }
 }
 
@@ -18,7 +36,13 @@ extension JobRun {
     /// Why a run has failed: `failed` if its holder released the lease without a success, otherwise the end reason.
     package var cause: String { reason == .released ? "failed" : reason.code }
 
-    fileprivate var members: [JSON.Member] { tenure.members + [("forced", .bool(isForced))] }
+    fileprivate var members: [JSON.Member] {
+        tenure.members + [("forced", .bool(isForced))] + details.revocation.authorMembers
+    }
+
+    fileprivate var failureMembers: [JSON.Member] {
+        [("reason", .string(cause)), ("failure_reason", .text(details.failureReason))]
+    }
 }
 
 extension Completion {

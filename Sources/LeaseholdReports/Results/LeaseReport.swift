@@ -13,8 +13,12 @@ package struct LeaseReport: Hashable, Sendable {
     package var queue: [QueueView.Waiter]?
     /// The last success of the lease's job; nil if it was not requested.
     package var lastSuccess: Completion??
+    /// The pauses that apply to the lease.
+    package let pauses: [Pause]
 
-    package init(_ lease: LeaseView, _ metadata: ReadMetadata, stale: Bool) {
+    /// - Parameter pauses: The pauses that the response has reported, for this lease and for others.
+    package init(_ lease: LeaseView, _ metadata: ReadMetadata, stale: Bool, pauses: [Pause] = []) {
+        self.pauses = pauses.covering(lease.name)
         self.lease = lease
         index = metadata.index
         staleness = stale ? metadata.staleness : nil
@@ -23,10 +27,10 @@ package struct LeaseReport: Hashable, Sendable {
     package var json: JSON {
         var members: [JSON.Member] = [
             ("name", .string(lease.name)), ("capacity", .capacity(lease.capacity)),
-            ("holders", .array(lease.holders.map { Self.json($0, showsCapacity: true) })),
+            ("holders", .array(lease.holders.map { Self.json($0, isComplete: true) })),
             ("lock_delays", .array(lease.lockDelays.map(\.json))), ("waiter_count", .number(lease.waiterCount)),
             ("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null),
-            ("index", .number(index.rawValue)),
+            ("pauses", pauses.json), ("index", .number(index.rawValue)),
         ]
         if let lastSuccess { members.append(("last_success", .nullable(lastSuccess.map { .object($0.members) }))) }
         if let staleness { members.append(("staleness_ms", .number(staleness.milliseconds))) }
@@ -36,6 +40,7 @@ package struct LeaseReport: Hashable, Sendable {
                     ("claim", .claim(waiter.claimID)), ("holder", .string(waiter.label)),
                     ("capacity", .capacity(waiter.capacity)),
                     ("remaining_ms", .number(waiter.remaining.milliseconds)),
+                    ("waited_ms", .nullable(waiter.waited.map { .number($0.milliseconds) })),
                 ])
             }
             members.append(("queue", .array(waiters)))
@@ -47,17 +52,19 @@ package struct LeaseReport: Hashable, Sendable {
     package var memberJSON: JSON { .array(lease.holders.map { Self.json($0, age: staleness) }) }
 
     /// A holder in JSON.
-    package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil, showsCapacity: Bool = false) -> JSON {
+    /// - Parameter isComplete: Whether to add its capacity and its details. The members of a service have neither.
+    package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil, isComplete: Bool = false) -> JSON {
         // A response can have thousands of holders, so the array is allocated once.
         var members: [JSON.Member] = []
-        members.reserveCapacity(8)
+        members.reserveCapacity(isComplete ? 12 : 7)
         members.append(("claim", .claim(holder.claimID)))
         members.append(("token", .decimalString(holder.token.rawValue)))
         members.append(("holder", .string(holder.label)))
-        if showsCapacity { members.append(("capacity", .capacity(holder.capacity))) }
+        if isComplete { members.append(("capacity", .capacity(holder.capacity))) }
         let value = holder.value.isEmpty ? .null : text(holder.value).map(JSON.string)
         members.append(("value", .nullable(value)))
         members.append(("remaining_ms", .number(max(0, holder.remaining.milliseconds))))
+        if isComplete { members += holder.details.members }
         if let age { members.append(("staleness_ms", .number(age.milliseconds))) }
         if value == nil { members.append(("value_base64", .string(base64(holder.value)))) }
         return .object(members)

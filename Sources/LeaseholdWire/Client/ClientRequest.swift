@@ -7,7 +7,7 @@ package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     case get = 2
     /// Reads leases by prefix: ``ListRequest``.
     case list = 3
-    /// Reads the node's status. No body.
+    /// Reads the node's status: ``StatusRequest``.
     case status = 4
     /// Reads the replicated settings. No body.
     case settings = 5
@@ -128,6 +128,7 @@ package struct GetRequest: ~Escapable {
     package let name: RawSpan
     /// Only holders after this claim. Zero for all. A response contains at most a thousand.
     package let after: ClaimID
+    package let wantsDetails: Bool
 
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
@@ -135,7 +136,7 @@ package struct GetRequest: ~Escapable {
         stale = try reader.flag()
         name = try reader.slice(Int(try reader.uint16()))
         after = ClaimID(try reader.uint64())
-        try reader.skipOptionalFields()
+        wantsDetails = try reader.wantsDetails()
         try reader.expectEnd()
     }
 
@@ -146,8 +147,18 @@ package struct GetRequest: ~Escapable {
         bytes.append(flag: stale)
         bytes.append(longText: name, upTo: 65_535)
         bytes.append(uint64: claim.rawValue)
-        bytes.appendNoOptionalFields()
+        bytes.appendRequestForDetails()
     }
+}
+
+/// Requests the status of a node. The body is empty, or consists of optional fields.
+package enum StatusRequest {
+    package static func wantsDetails(_ body: RawSpan) -> Bool {
+        var reader = ByteReader(body)
+        return (try? reader.wantsDetails()) == true
+    }
+
+    package static func encode(into bytes: inout [UInt8]) { bytes.appendRequestForDetails() }
 }
 
 /// Requests a part of the list of credentials.
@@ -179,6 +190,7 @@ package struct ListRequest: ~Escapable {
     package let limit: Int
     /// Whether the response should contain the identities of the holders. Only administrators get them.
     package let wantsIdentities: Bool
+    package let wantsDetails: Bool
 
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
@@ -188,7 +200,7 @@ package struct ListRequest: ~Escapable {
         after = try reader.slice(Int(try reader.uint16()))
         let limit = Int(try reader.uint32())
         wantsIdentities = try reader.flag()
-        try reader.skipOptionalFields()
+        wantsDetails = try reader.wantsDetails()
         try reader.expectEnd()
         self.limit = limit == 0 ? WireLimits.pageLeases : Swift.min(limit, WireLimits.pageLeases)
     }
@@ -202,6 +214,6 @@ package struct ListRequest: ~Escapable {
         bytes.append(longText: after, upTo: 65_535)
         bytes.append(uint32: UInt32(clamping: limit))
         bytes.append(flag: wantsIdentities)
-        bytes.appendNoOptionalFields()
+        bytes.appendRequestForDetails()
     }
 }

@@ -60,10 +60,14 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
 
 /// The header of every response.
 ///
-///     | correlation u64 | log time u64 | kind u8 | optional fields | body …
+///     | correlation u64 | log time u64 | kind u8 | optional fields | body … | details …
 ///
 /// A later version adds the new fields of any response to the optional fields. So a body never changes its layout, and
 /// may give a meaning to all its remaining bytes.
+///
+/// The *details* of a read are what version 0.2.0 has added to it. They can exceed the 64 KiB of optional fields, so they
+/// follow the body, and a field has their size. A node sends them only if the request has asked for them. Clients skip
+/// bytes after the details that they know.
 package struct ResponseHeader: Hashable, Sendable {
     /// The size without any optional field.
     package static let byteCount = 19
@@ -90,6 +94,18 @@ package struct ResponseHeader: Hashable, Sendable {
         return start
     }
 
+    /// Appends the details to a response whose body is complete, if there are any, and finishes its frame.
+    package static func finish(at start: Int, details: [UInt8]?, in bytes: inout [UInt8]) {
+        if let details {
+            var size: [UInt8] = []
+            size.append(uint32: UInt32(clamping: details.count))
+            let fields = start + FrameHeader.byteCount + byteCount - MemoryLayout<UInt16>.size
+            bytes.insert(.detailBytes, value: size, intoBlockAt: fields)
+            bytes += details
+        }
+        FrameWriter.finish(at: start, in: &bytes)
+    }
+
     /// Appends a response as a complete frame.
     /// - Returns: False if the frame would be longer than 1 MiB. Nothing is appended then.
     @discardableResult
@@ -105,6 +121,8 @@ package struct ClientResponseView: ~Escapable {
     package let header: ResponseHeader
     /// The body, with the layout of its kind.
     package let body: RawSpan
+    /// Empty if the response has none, or if it has nothing to add to its body.
+    package let details: RawSpan
     private let frameBody: RawSpan
 
     /// Decodes a frame's body.
@@ -115,8 +133,10 @@ package struct ClientResponseView: ~Escapable {
         let correlation = CorrelationID(try reader.uint64())
         let logTime = LogTime(try reader.uint64())
         guard let kind = ResponseKind(rawValue: try reader.byte()) else { throw .unsupported }
-        try reader.skipOptionalFields()
-        body = try reader.slice(reader.remaining)
+        let detailBytes = Int(try reader.optionalFields(finding: .detailBytes) ?? 0)
+        guard detailBytes <= reader.remaining else { throw .truncated }
+        body = try reader.slice(reader.remaining - detailBytes)
+        details = try reader.slice(detailBytes)
         header = ResponseHeader(correlation: correlation, logTime: logTime, kind: kind)
         self.frameBody = frameBody
     }

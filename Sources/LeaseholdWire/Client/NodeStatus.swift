@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 package enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
@@ -126,6 +127,8 @@ package struct NodeStatus: Hashable, Sendable {
     package var automation = AutomationStatus(declared: [], state: .idle, message: "")
     /// The node's own condition, followed by those that other members have reported to it.
     package var conditions: [NodeCondition] = []
+    /// The pauses of names that the client may read. They are the details of the response, and not part of its body.
+    package var pauses: [Pause] = []
 
     package init(
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
@@ -210,7 +213,7 @@ package struct NodeStatus: Hashable, Sendable {
         automation.encode(into: &bytes)
     }
 
-    package init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         cluster = try reader.cluster()
         identity = try NodeIdentity(decoding: &reader)
@@ -252,5 +255,7 @@ package struct NodeStatus: Hashable, Sendable {
         readiness = NodeReadiness(rawValue: try reader.byte())
         automation = try AutomationStatus(decoding: &reader)
         try reader.expectEnd()
+        var details = ByteReader(details)
+        if details.remaining > 0 { pauses = try [Pause](decoding: &details) }
     }
 }

@@ -46,12 +46,14 @@ package struct CredentialsResponse: Hashable, Sendable {
     }
 }
 
-/// The response to a ``GetRequest``.
+/// The response to a ``GetRequest``. Its details are the pauses, and then those of the lease.
 package struct LeaseResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     package var lease: LeaseView
     /// The last success of the lease's job.
     package var completion: Completion?
+    /// The pauses that apply to the lease.
+    package var pauses: [Pause] = []
 
     package init(metadata: ReadMetadata, lease: LeaseView, completion: Completion? = nil) {
         self.metadata = metadata
@@ -59,22 +61,28 @@ package struct LeaseResponse: Hashable, Sendable {
         self.completion = completion
     }
 
-    package init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         lease = try LeaseView(decoding: &reader)
         if reader.remaining > 0 { completion = try Completion(decoding: &reader) }
         try reader.expectEnd()
+        guard details.byteCount > 0 else { return }
+        var details = ByteReader(details)
+        pauses = try [Pause](decoding: &details)
+        try lease.decodeDetails(from: &details)
     }
 }
 
-/// The response to a ``ListRequest``.
+/// The response to a ``ListRequest``. Its details are the pauses, and then those of each lease.
 package struct LeasePageResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     package var page: LeaseViewPage
     /// For each lease of the page, the identities of its holders, and then those of its lock-delays. Empty unless an
     /// administrator has requested them.
     package var identities: [String]
+    /// The pauses that apply to any name with the prefix of the request.
+    package var pauses: [Pause] = []
 
     package init(metadata: ReadMetadata, page: LeaseViewPage, identities: [String] = []) {
         self.metadata = metadata
@@ -82,7 +90,7 @@ package struct LeasePageResponse: Hashable, Sendable {
         self.identities = identities
     }
 
-    package init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         page = try LeaseViewPage(decoding: &reader)
@@ -90,6 +98,10 @@ package struct LeasePageResponse: Hashable, Sendable {
         while reader.remaining > 0 { identities.append(try reader.longText(upTo: Identity.maxBytes)) }
         let claimCount = page.leases.reduce(0) { $0 + $1.holders.count + $1.lockDelays.count }
         guard identities.isEmpty || identities.count == claimCount else { throw .invalid }
+        guard details.byteCount > 0 else { return }
+        var details = ByteReader(details)
+        pauses = try [Pause](decoding: &details)
+        try page.decodeDetails(from: &details)
     }
 }
 

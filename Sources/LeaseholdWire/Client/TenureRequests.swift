@@ -46,18 +46,19 @@ package struct TokenResponse: Hashable, Sendable {
 package struct HistoryRequest: ~Escapable {
     /// The lease's name, not validated.
     package let name: RawSpan
+    package let wantsDetails: Bool
 
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         name = try reader.slice(Int(try reader.uint16()))
-        try reader.skipOptionalFields()
+        wantsDetails = try reader.wantsDetails()
         try reader.expectEnd()
     }
 
     package static func encode(name: String, into bytes: inout [UInt8]) {
         bytes.append(longText: name, upTo: 65_535)
-        bytes.appendNoOptionalFields()
+        bytes.appendRequestForDetails()
     }
 }
 
@@ -67,13 +68,16 @@ package struct HistoryResponse: Hashable, Sendable {
     /// The last tenures, newest first.
     package var tenures: [TenureView]
 
-    /// Decodes a response's body: the metadata, a 4-byte count and the tenures.
-    package init(decoding body: RawSpan) throws(ByteDecodingError) {
+    /// Decodes a response's body: the metadata, a 4-byte count and the tenures. The details are the `EndDetails` of each.
+    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         tenures = []
         for _ in 0..<(try reader.uint32()) { tenures.append(try TenureView(decoding: &reader)) }
         try reader.expectEnd()
+        guard details.byteCount > 0 else { return }
+        var details = ByteReader(details)
+        for position in tenures.indices { tenures[position].details = try EndDetails(decoding: &details) }
     }
 }
 
@@ -89,10 +93,13 @@ package struct QueueResponse: Hashable, Sendable {
     }
 
     /// Decodes a response's body: the metadata and an encoded `QueueView`.
-    package init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
-        waiters = try QueueView(decoding: &reader).waiters
+        var view = try QueueView(decoding: &reader)
         try reader.expectEnd()
+        var details = ByteReader(details)
+        if details.remaining > 0 { try view.decodeDetails(from: &details) }
+        waiters = view.waiters
     }
 }

@@ -48,8 +48,8 @@ extension ByteReader {
         .milliseconds(Int64(try uint32()))
     }
 
-    /// Skips the optional fields of a message, which begin with their total size as u16. This version has none. A later
-    /// one can add some without a new protocol version.
+    /// Skips the optional fields of a message, which begin with their total size as u16. A later version can add an
+    /// ``OptionalField`` without a new protocol version.
     package mutating func skipOptionalFields() throws(ByteDecodingError) {
         _ = try slice(Int(try uint16()))
     }

@@ -52,6 +52,8 @@ enum Fixtures {
                 .transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(4), name: "n"), successor: ClaimID(7)))),
             Command(header, .quota(Quota(prefix: "jobs/", maxClaims: 9))),
             Command(header, .quota(Quota(prefix: "jobs/", maxClaims: nil))),
+            Command(header, .pause(PauseRequest(prefix: "jobs/", duration: .seconds(2), by: "é", note: "why"))),
+            Command(header, .pause(PauseRequest(prefix: "j", by: "a"))), Command(header, .resume(prefix: "jobs/")),
             Command(header, .forgetJob(name: "jobs/a")), Command(header, .holdQuarantine(restarts: true)),
             Command(
                 header,
@@ -101,6 +103,7 @@ enum Fixtures {
         .budgetExceeded(service: "é", available: 3, expected: 7), .budgetInvalid,
         .recordTooLong, .versionMismatch(current: 7), .versionRequired, .recordQuotaExceeded(prefix: "é"),
         .nameReserved, .transferBlocked, .stateFull(.jobs),
+        .paused(Pause(prefix: "é", by: "a", note: "b", pausedAt: WallTime(1), remaining: nil)),
         .alreadyDone(completion), .attemptsExhausted(FailedAttempts("é", count: 3)),
         .denied(identity: "client/é", .manage, name: "n"),
         .denied(identity: "client/é", .read, name: "", readable: ["a/", "é"]),

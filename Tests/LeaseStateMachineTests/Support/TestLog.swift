@@ -168,3 +168,29 @@ extension Command {
         return bytes
     }
 }
+
+extension TestLog {
+    /// A log whose wall clock advances with its log time.
+    init(level: UInt64) {
+        var settings = Settings.initial
+        settings[.level] = level
+        self.init(settings: settings)
+        wallOffset = .seconds(1_000)
+    }
+
+    @discardableResult mutating func apply(_ operation: Command.Operation, reason: String = "") -> Outcome? {
+        var command = Command(header(98), operation)
+        command.failureReason = reason
+        return apply(command)
+    }
+
+    /// Replaces the state with one that is loaded from its snapshot.
+    mutating func reload() throws {
+        var bytes: [UInt8] = []
+        machine.beginSnapshot()
+        while !machine.writeSnapshot(atMost: 1 << 20, into: &bytes) {}
+        var loader = SnapshotLoader(hashSeed: 7)
+        try loader.load(bytes.span.bytes)
+        machine = try loader.finish()
+    }
+}

@@ -9,6 +9,9 @@ extension FrameSamples {
         of: "monday", claimID: ClaimID(32), token: FencingToken(33), holder: "é", startedAt: WallTime(34),
         endedAt: WallTime(35))
 
+    private static let pause = Pause(
+        prefix: "é", by: "ana", note: "why", pausedAt: WallTime(36), remaining: .seconds(37))
+
     /// Adds responses whose encoder writes the whole frame.
     private mutating func response<Value: Equatable>(
         _ kind: ResponseKind, _ values: [Value], suffix: String = "",
@@ -75,6 +78,7 @@ extension FrameSamples {
                 .transferred(to: claim, token: token), .quotaChanged, .quarantineEnded(remaining: .seconds(1)),
                 .rightsChanged(version: 1), .rightsUnchanged(version: 2), .credential(.unknown),
                 .recordWritten(version: 1, claim: claim, holding), .jobForgotten(wasKnown: true),
+                .pauseChanged(wasPaused: true),
             ])
         let statuses: [ClaimStatus] = [
             .unknown, .waiting(position: 1), holding,
@@ -103,7 +107,7 @@ extension FrameSamples {
             .denied(identity: "client/a", .administer, name: "é", readable: ["b"]), .recordTooLong,
             .versionMismatch(current: 1),
             .versionRequired, .recordQuotaExceeded(prefix: "é"), .nameReserved, .partitionCountMismatch(current: 1),
-            .transferBlocked, .stateFull(.jobs), .attemptsExhausted(attempts),
+            .transferBlocked, .stateFull(.jobs), .attemptsExhausted(attempts), .paused(Self.pause),
         ]
         response(.invalidRequest, errors, frame: { $1.encodeFrame(invalidRequest: $0, into: &$2) }) {
             var reader = ByteReader($0)
@@ -112,6 +116,32 @@ extension FrameSamples {
             return error
         }
         tag(at: Self.responseBody)
+    }
+
+    /// The stored state has the details of the other reads.
+    mutating func addResponseWithDetails() {
+        let details = HolderDetails(
+            grantedAt: WallTime(1), duration: .seconds(2), identity: "client/a", occurrence: "monday",
+            revocation: EndNote(by: "ana", note: "why"))
+        let holder = LeaseView.Holder(
+            claimID: claim, token: token, label: "h", value: [], ttl: .seconds(5), remaining: .seconds(2),
+            details: details)
+        var response = LeaseResponse(
+            metadata: Self.metadata, lease: LeaseView(name: "é", capacity: 1, holders: [holder], waiterCount: 0))
+        response.pauses = [Self.pause]
+        add("details") { bytes in
+            let start = ResponseHeader(correlation: CorrelationID(5), logTime: LogTime(1), kind: .lease).begin(
+                in: &bytes)
+            response.metadata.encode(into: &bytes)
+            response.lease.encode(into: &bytes)
+            var encoded: [UInt8] = []
+            response.pauses.encode(into: &encoded)
+            details.encode(into: &encoded)
+            ResponseHeader.finish(at: start, details: encoded, in: &bytes)
+        } matches: { [response] in
+            let view = try ClientResponseView(decoding: $0)
+            return try LeaseResponse(decoding: view.body, details: view.details) == response
+        }
     }
 
     mutating func addReadResponses() {

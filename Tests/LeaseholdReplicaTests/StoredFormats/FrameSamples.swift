@@ -59,6 +59,7 @@ struct FrameSamples {
         addPushes()
         addPeerLinks()
         addReplication()
+        addResponseWithDetails()
     }
 
     /// Adds a frame. `matches` gets its body.

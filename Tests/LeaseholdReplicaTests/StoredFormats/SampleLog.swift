@@ -22,6 +22,7 @@ struct SampleLog {
         addServices()
         addJobs()
         addRecords()
+        addLevel2()
         try addElectionAndMemberships()
         try directory.takeSnapshot()
         acquire("after-snapshot")
@@ -30,7 +31,9 @@ struct SampleLog {
 
     /// Returns the index of the entry, which is also the ID of a claim that it creates.
     @discardableResult
-    private mutating func add(_ operation: Command.Operation, as identity: String = client, credential: UInt64 = 0)
+    private mutating func add(
+        _ operation: Command.Operation, as identity: String = client, credential: UInt64 = 0, reason: String = ""
+    )
         -> ClaimID
     {
         var header = directory.header()
@@ -38,6 +41,7 @@ struct SampleLog {
         (header.identity, header.lowestUnanswered) = (identity, RequestSequence(1))
         var command = Command(header, operation)
         command.credential = CredentialID(credential)
+        command.failureReason = reason
         directory.append(.command, directory.bytes(command))
         return ClaimID(directory.index)
     }
@@ -159,6 +163,24 @@ struct SampleLog {
         write("k8s/a/b", .vacate, version: directory.index)
         write(
             "consul/a", .lock(session: acquire("consul-session/s"), lockDelay: .seconds(15), deletesWithSession: true))
+    }
+
+    /// The earlier entries are at level 1, as in a cluster that was upgraded.
+    private mutating func addLevel2() {
+        add(.settings([SettingChange(.level, 2)]), as: Self.administrator)
+        let operations: [Command.Operation] = [
+            .pause(PauseRequest(prefix: "paused/", by: "ana", note: "why")),
+            .pause(PauseRequest(prefix: "paused/a", duration: Self.hour, by: "ana")),
+            .pause(PauseRequest(prefix: "resumed/", by: "ana")), .resume(prefix: "resumed/"),
+        ]
+        for operation in operations { add(operation, as: Self.administrator) }
+        for wait in [Wait.none, .forever] { acquire("paused/a") { $0.wait = wait } }
+        add(.complete(acquire("jobs/many") { $0.job = JobRequest("scheduled", period: Self.hour) }))
+        for day in 1...9 { add(.complete(acquire("jobs/many") { $0.job = JobRequest("day \(day)") })) }
+        acquire("jobs/many") { $0.job = JobRequest("day 1") }
+        let run = acquire("jobs/many") { $0.job = JobRequest("revoked", period: Self.hour) }
+        add(.forceEnd(ForcedEnd(claim: run, mode: .afterGrace(.zero), by: "ana", note: "why")), as: Self.administrator)
+        add(.release(run), reason: "exit status 3")
     }
 
     /// Leaves this node as the only voter, so that it can lead without others.

@@ -10,11 +10,12 @@ extension ModelRun {
     mutating func command() -> Command {
         if usesRecords, random.chance(1, in: 2) { return recordCommand() }
         if usesGroup, random.chance(1, in: 3) { return Command(header(), .acquire(workerAcquire())) }
+        if random.chance(1, in: 30) { return pause() }
         return switch random.below(24) {
         case 0...5: Command(header(), .acquire(acquire()))
         case 6...8: .renew((0..<random.integer(in: 0...5)).map { _ in renewal() })
         case 9...10:
-            random.chance(1, in: 2) ? Command(header(), .complete(success())) : Command(header(), .release(reference()))
+            random.chance(1, in: 2) ? Command(header(), .complete(success())) : release()
         case 11...12: Command(header(), .cancel(cancel()))
         case 13: Command(header(), .update(Update(claim: reference(), value: value())))
         case 14: random.chance(1, in: 3) ? Command(operatorHeader(), .settings(changes())) : .renew([renewal()])
@@ -33,6 +34,20 @@ extension ModelRun {
             Command(operatorHeader(), .endQuarantine)
         default: Command(header(), .acquire(acquire()))
         }
+    }
+
+    private mutating func release() -> Command {
+        var command = Command(header(), .release(reference()))
+        if model.settings.level >= 2, random.chance(1, in: 2) { command.failureReason = "exit status 3" }
+        return command
+    }
+
+    private mutating func pause() -> Command {
+        if let known = model.pauses.first, random.chance(2, in: 3) {
+            return Command(operatorHeader(), .resume(prefix: known.prefix))
+        }
+        let duration = random.chance(1, in: 4) ? nil : Nanoseconds.milliseconds(500 * Int64(random.below(12)))
+        return Command(header(), .pause(PauseRequest(prefix: name(), duration: duration, by: "ops", note: "n")))
     }
 
     private mutating func quota() -> Quota {
@@ -280,7 +295,7 @@ extension ModelRun {
             write.flags += 1
             return Command(header, .writeRecord(write))
         case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .holdQuarantine, .changeRights, .changeCredentials,
-            .forgetJob:
+            .forgetJob, .pause, .resume:
             return command
         }
     }

@@ -49,6 +49,7 @@ struct ModelRun {
         settings.tenuresPerLease = random.below(5)
         settings.tenures = random.below(12)
         settings.jobs = [1, 2, 8, 100][Int(seed % 4)]
+        settings[.level] = seed % 7 < 2 ? 1 : 2
         first = StateMachine(settings: settings, hashSeed: seed)
         second = StateMachine(settings: settings, hashSeed: ~seed &* 7919)
         model.settings = settings
@@ -62,6 +63,9 @@ struct ModelRun {
         let stamp = EntryStamp(index: LogIndex(index), logTime: now, wallTime: WallTime(index))
         if planned.isEmpty, random.chance(1, in: 60) { planned = crowd() }
         if planned.isEmpty, let success = awaitedSuccess() { planned = [success] }
+        if planned.isEmpty, model.settings.level == 1, random.chance(1, in: 300) {
+            planned = [Command(header(), .settings([SettingChange(.level, 2)]))]
+        }
         let command = planned.popLast() ?? (random.chance(1, in: 8) ? nil : self.command())
         var bytes: [UInt8] = []
         command?.encode(into: &bytes)
@@ -143,10 +147,11 @@ struct ModelRun {
             let page = machine.list(prefix: prefix, after: after, limit: limit)
             var bytes: [UInt8] = []
             var encoded: [UInt8] = []
+            var details: [UInt8]?
             page.encode(into: &bytes)
             machine.encodeList(
                 prefix: Array(prefix.utf8).span.bytes, after: Array(after.utf8).span.bytes, limit: limit,
-                into: &encoded)
+                into: &encoded, details: &details)
             if bytes != encoded { differences.append("the page has a different encoding in place") }
             found += page.leases
             after = page.leases.last?.name ?? after
@@ -164,6 +169,9 @@ struct ModelRun {
             }
             if machine.queue(ofLeaseNamed: bytes.span.bytes).waiters != model.queueView(for: name) {
                 differences.append("entry \(index): the queue of \(name) differs")
+            }
+            if machine.pauses(covering: bytes.span.bytes) != model.pauses(covering: name) {
+                differences.append("entry \(index): the pauses of \(name) differ")
             }
             let token = model.claims.last { $0.name == name && $0.grant != nil }?.grant?.token ?? FencingToken(index)
             if machine.validity(of: token, ofLeaseNamed: bytes.span.bytes) != model.tokenStatus(of: token, name) {
@@ -249,6 +257,7 @@ extension ModelRun {
         case .endForced: coverage.note("forced end")
         case .transferred: coverage.note("transferred")
         case .quotaChanged: coverage.note("quota")
+        case .pauseChanged: coverage.note("pause")
         case .jobForgotten: coverage.note("job forgotten")
         case .quarantineEnded: coverage.note("quarantine ended")
         case .rightsChanged, .rightsUnchanged: coverage.note("rights")
@@ -264,10 +273,10 @@ extension ReferenceModel {
     /// The time of the next expiration, or zero if a waiter can be granted.
     fileprivate var nextDue: LogTime? {
         let isGrantable = claims.contains { claim in
-            claim.grant == nil && hasFreeSlot(claim.name, for: claim.capacity)
+            claim.grant == nil && !isPaused(claim.name) && hasFreeSlot(claim.name, for: claim.capacity)
                 && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id && allows(claim.budget)
         }
-        let expirations = records.values.map(\.expiresAt).filter { $0 != .never }
+        let expirations = records.values.map(\.expiresAt).filter { $0 != .never } + pauses.compactMap(\.until)
         return isGrantable ? .zero : (claims.map { expiration(of: $0) } + lockDelays.map(\.until) + expirations).min()
     }
 }

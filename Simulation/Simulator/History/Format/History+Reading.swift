@@ -244,7 +244,11 @@ extension Operation.Output {
         case "refused": self = .outcome(.refused(try LeaseError(try fields.fields("error"))))
         case "lease":
             let metadata = ReadMetadata(index: try fields.index(), staleness: try fields.time("silence"))
-            self = .lease(LeaseResponse(metadata: metadata, lease: try LeaseView(try fields.fields("lease"))))
+            var response = LeaseResponse(metadata: metadata, lease: try LeaseView(try fields.fields("lease")))
+            for pause in fields.has("pauses") ? try fields.list("pauses") : [] {
+                response.pauses.append(try Pause(try JSONFields(pause)))
+            }
+            self = .lease(response)
         case "page":
             let metadata = ReadMetadata(index: try fields.index(), staleness: try fields.time("silence"))
             var leases: [LeaseView] = []
@@ -292,6 +296,7 @@ extension LeaseError {
         case "state_full":
             let name = try fields.string("largest")
             self = .stateFull(StateKind.allCases.first { $0.name == name } ?? .leases)
+        case "paused": self = .paused(try Pause(fields))
         case "already_done": self = .alreadyDone(try fields.completion())
         case "attempts_exhausted": self = .attemptsExhausted(try fields.failedAttempts())
         case "ttl_out_of_range":
@@ -314,6 +319,24 @@ extension LeaseError {
     }
 }
 
+extension Pause {
+    fileprivate init(_ fields: JSONFields) throws(HistoryLineError) {
+        let remaining = try fields.time("remaining")
+        self.init(
+            prefix: try fields.string("prefix"), by: try fields.string("by"), note: try fields.string("note"),
+            pausedAt: WallTime(try fields.number("since")), remaining: remaining == .zero ? nil : remaining)
+    }
+}
+
+extension HolderDetails {
+    fileprivate init(_ fields: JSONFields) throws(HistoryLineError) {
+        self.init(
+            grantedAt: WallTime(try fields.number("since")), duration: try fields.time("duration"),
+            identity: try fields.string("identity"), occurrence: try fields.string("run"), revocation: try fields.note()
+        )
+    }
+}
+
 extension LeaseView {
     fileprivate init(_ fields: JSONFields) throws(HistoryLineError) {
         var holders: [Holder] = []
@@ -325,7 +348,8 @@ extension LeaseView {
                     value: try holder.bytes("value"), ttl: try holder.time("ttl"),
                     remaining: try holder.time("remaining"),
                     capacity: holder.has("capacity")
-                        ? UInt32(try holder.number("capacity", max: UInt64(UInt32.max))) : 1))
+                        ? UInt32(try holder.number("capacity", max: UInt64(UInt32.max))) : 1,
+                    details: holder.has("since") ? try HolderDetails(holder) : nil))
         }
         self.init(
             name: try fields.string("name"), capacity: UInt32(try fields.number("capacity", max: UInt64(UInt32.max))),

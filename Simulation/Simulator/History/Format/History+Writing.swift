@@ -179,7 +179,7 @@ extension Operation.Output {
             return [
                 field("is", "lease"), field("index", answer.metadata.index.rawValue),
                 field("silence", answer.metadata.staleness), ("lease", answer.lease.json),
-            ]
+            ] + (answer.pauses.isEmpty ? [] : [("pauses", .array(answer.pauses.map { .object($0.members) }))])
         case .page(let answer):
             return [
                 field("is", "page"), field("index", answer.metadata.index.rawValue),
@@ -224,6 +224,7 @@ extension Outcome {
         case .transferred(let claim, let token):
             return [field("is", "transferred"), field("claim", claim.rawValue), field("token", token.rawValue)]
         case .quotaChanged: return [field("is", "quota")]
+        case .pauseChanged: return [field("is", "pause")]
         case .jobForgotten: return [field("is", "jobForgotten")]
         case .quarantineEnded(let remaining): return [field("is", "quarantine"), field("remaining", remaining)]
         case .rightsChanged(let version), .rightsUnchanged(let version):
@@ -258,6 +259,24 @@ extension EndNote? {
         case .alreadyDone(let completion): return [("done", .object(completion.members))]
         case .attemptsExhausted(let attempts): return attempts.members
         }
+    }
+}
+
+extension Pause {
+    fileprivate var members: [JSON.Member] {
+        [
+            field("prefix", prefix), field("by", by), field("note", note), field("since", pausedAt.rawValue),
+            field("remaining", remaining ?? .zero),
+        ]
+    }
+}
+
+extension HolderDetails {
+    fileprivate var members: [JSON.Member] {
+        [
+            field("since", grantedAt.rawValue), field("duration", duration), field("identity", identity),
+            field("run", occurrence),
+        ] + revocation.members
     }
 }
 
@@ -298,6 +317,7 @@ extension LeaseError {
             ] + (held.waiter.isEmpty ? [] : [field("waiter", held.waiter)])
                 + (held.isLockDelay ? [field("lockDelay", true)] : [])
         case .ended(let reason): [field("is", nameInHistory), field("reason", "\(reason)")]
+        case .paused(let pause): [field("is", nameInHistory)] + pause.members
         case .stateFull(let kind): [field("is", nameInHistory), field("largest", kind.name)]
         case .alreadyDone(let completion): [field("is", nameInHistory)] + completion.members
         case .attemptsExhausted(let attempts): [field("is", nameInHistory)] + attempts.members
@@ -319,11 +339,12 @@ extension LeaseError {
 extension LeaseView {
     fileprivate var json: JSON {
         let holders = holders.map { holder -> JSON in
-            .object([
-                field("claim", holder.claimID.rawValue), field("token", holder.token.rawValue),
-                field("holder", holder.label), field("value", holder.value), field("ttl", holder.ttl),
-                field("remaining", holder.remaining), field("capacity", UInt64(holder.capacity)),
-            ])
+            .object(
+                [
+                    field("claim", holder.claimID.rawValue), field("token", holder.token.rawValue),
+                    field("holder", holder.label), field("value", holder.value), field("ttl", holder.ttl),
+                    field("remaining", holder.remaining), field("capacity", UInt64(holder.capacity)),
+                ] + (holder.details?.members ?? []))
         }
         let delays = lockDelays.map { delay -> JSON in
             .object([

@@ -102,6 +102,7 @@ extension Operation.Output: CustomStringConvertible {
         case .recordWritten(let version, let claim, let status):
             "version \(version), claim \(claim) \(describe(status))"
         case .quotaChanged: "quota changed"
+        case .pauseChanged: "pause changed"
         case .jobForgotten: "job forgotten"
         case .quarantineEnded: "quarantine ended"
         case .rightsChanged, .rightsUnchanged: "rights changed"

@@ -272,6 +272,10 @@ package struct LogReplayChecker {
             switch (operation.input, operation.result) {
             case (.get(let name, _), .done(.lease(let answer))):
                 let lease = model.lease(name)
+                if answer.pauses != model.pauses(covering: name) {
+                    reportViolation(
+                        .readsAreCurrent, read.number, "the pauses there are \(model.pauses(covering: name))")
+                }
                 if answer.lease != lease {
                     reportViolation(
                         .readsAreCurrent, read.number, "the state there is \(Operation.Output.describe(lease))")

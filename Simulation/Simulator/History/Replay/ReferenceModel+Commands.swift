@@ -30,6 +30,7 @@ extension ReferenceModel {
         if !holds, let waitingTTL = acquire.waitingTTL, waitingTTL < acquire.ttl {
             (claim.ttl, claim.deadline, claim.fullTTL) = (waitingTTL, logTime + waitingTTL, acquire.ttl)
         }
+        if !holds, settings.level >= 2 { claim.queuedAt = wallTime }
         if let refusal = limitError(for: claim, holds: holds) {
             if recordExpirationsForCapacity() { return self.acquire(acquire, header, by: credential) }
             // More claims may have expired without being recorded.
@@ -46,6 +47,7 @@ extension ReferenceModel {
 
     /// Why a new claim is not granted immediately.
     private func reasonToWait(for acquire: Acquire, _ identity: String) -> LeaseError? {
+        if let error = pauseError(for: acquire.name) { return error }
         let first = queue(for: acquire.name).first
         // An entry grants at most one claim per lease, because its index is the fencing token.
         let hasGranted = grantedByEntry.contains(acquire.name)
@@ -167,7 +169,9 @@ extension ReferenceModel {
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
         if let offset = activeClaimIndex(claim.id, claim.name, header.identity) {
-            end(claims[offset], .released)
+            let former = claims[offset]
+            endClaim(former, .released, freesSlot: true, failureReason: failureReason)
+            grantNextWaiter(of: former.name)
             return .released(claim: claim.id, .released)
         }
         return endedClaim(claim.id, claim.name, header.identity).map { .released(claim: claim.id, $0.reason) }

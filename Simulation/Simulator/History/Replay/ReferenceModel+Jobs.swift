@@ -13,8 +13,14 @@ extension ReferenceModel {
         var lastRun = LogTime.zero
         var success: JobRun?
         var failure: JobRun?
-        /// All successes that were not forced, oldest first. Only the last eight count.
+        /// The successes that are remembered in full, oldest first. None of them was forced.
         var completions: [Completion] = []
+        /// The occurrences that have left that list at level 2, oldest first. Only the last 400 count.
+        var older: [String] = []
+        /// The claim of the newest success of a scheduled run at level 2.
+        var scheduledSuccess: ClaimID?
+        /// The failed occurrences that keep the job failing.
+        var unrepaired: [String] = []
         /// The occurrence of each failure that still counts, oldest first.
         var attempts: [String] = []
 
@@ -26,8 +32,11 @@ extension ReferenceModel {
     /// Why a run may not start.
     func refusal(ofRun asked: JobRequest?, on name: String) -> LeaseError? {
         guard let asked, !asked.terms.isForced, let job = jobs.first(where: { $0.name == name }) else { return nil }
-        if let success = job.completions.suffix(8).first(where: { $0.occurrence == asked.occurrence }) {
+        if let success = job.completions.first(where: { $0.occurrence == asked.occurrence }) {
             return .alreadyDone(success)
+        }
+        if job.older.suffix(400).contains(asked.occurrence) {
+            return .alreadyDone(Completion(ofOlder: asked.occurrence))
         }
         let count = UInt16(clamping: job.attempts.count { $0 == asked.occurrence })
         guard asked.terms.maxAttempts > 0, count >= asked.terms.maxAttempts else { return nil }
@@ -43,7 +52,7 @@ extension ReferenceModel {
     }
 
     /// Records the end of a tenure, if it was a run of a job.
-    mutating func recordRun(of claim: Claim, _ reason: EndReason, hasSucceeded: Bool) {
+    mutating func recordRun(of claim: Claim, _ reason: EndReason, hasSucceeded: Bool, details: EndDetails) {
         guard let asked = claim.job?.terms, let tenure = endingRun(of: claim), claim.id > restoredThrough,
             [.released, .expired, .revoked].contains(reason)
         else { return }
@@ -53,14 +62,27 @@ extension ReferenceModel {
         guard let position = jobs.firstIndex(where: { $0.name == claim.name }) else { return }
         var job = jobs[position]
         defer { jobs[position] = job }
-        let run = JobRun(tenure, reason: reason, isForced: asked.isForced)
+        let run = JobRun(tenure, reason: reason, isForced: asked.isForced, details: details)
         let period = asked.period == .zero ? nil : asked.period
         (job.period, job.lastRun) = (job.period ?? period, logTime)
         if hasSucceeded { (job.success, job.since) = (run, logTime) } else { job.failure = run }
+        let isScheduled = period != nil && !asked.isForced
+        if settings.level < 2 || job.period == nil || isScheduled || (asked.isForced && hasSucceeded) {
+            job.unrepaired = hasSucceeded ? [] : [tenure.occurrence]
+        } else if hasSucceeded {
+            job.unrepaired.removeAll { $0 == tenure.occurrence }
+        } else if !job.unrepaired.contains(tenure.occurrence) {
+            job.unrepaired = Array((job.unrepaired + [tenure.occurrence]).prefix(8))
+        }
         if asked.isForced { return }
         if hasSucceeded {
             job.period = period ?? job.period
             job.completions.append(tenure)
+            if settings.level >= 2, isScheduled { job.scheduledSuccess = claim.id }
+            if job.completions.count > 8 {
+                let oldest = job.completions.remove(at: job.completions[0].claimID == job.scheduledSuccess ? 1 : 0)
+                if settings.level >= 2 { job.older.append(oldest.occurrence) }
+            }
             job.attempts.removeAll { $0 == tenure.occurrence }
         } else {
             job.attempts.append(tenure.occurrence)
@@ -100,13 +122,25 @@ extension ReferenceModel {
 
     /// A page of jobs in byte order of their names.
     func jobPage(prefix: String = "", after: String, limit: Int) -> JobViewPage {
-        let found = jobs.filter { $0.name.hasUTF8Prefix(prefix) && after.precedes($0.name) }
+        let runs = claims.filter { $0.job != nil && $0.grant != nil && isAlive($0) && $0.id > restoredThrough }
+        let firstRuns = runs.filter { run in !jobs.contains { $0.name == run.name } }.map { run in
+            let period = run.job?.terms.period
+            return Job(name: run.name, owner: run.identity, period: period == .zero ? nil : period, since: logTime)
+        }
+        let found = (jobs + firstRuns).filter { $0.name.hasUTF8Prefix(prefix) && after.precedes($0.name) }
             .sorted { $0.name.precedes($1.name) }
         let views = found.prefix(limit).map { job in
-            JobView(
+            var view = JobView(
                 name: job.name, period: job.period ?? .zero, lastSuccess: job.success, lastFailure: job.failure,
-                done: job.completions.suffix(8).reversed().map(\.occurrence),
+                done: job.completions.reversed().map(\.occurrence),
                 overdueIn: job.period.map { $0 / 4 * 5 - (logTime - job.since) } ?? .zero)
+            view.unrepaired = job.unrepaired
+            if let run = runs.first(where: { $0.name == job.name }), let grant = run.grant {
+                view.running = RunningJob(
+                    claimID: run.id, token: grant.token, holder: run.holder, isForced: run.job?.terms.isForced == true,
+                    details: details(ofHolder: run))
+            }
+            return view
         }
         return JobViewPage(jobs: views, hasMore: found.count > limit)
     }

@@ -6,20 +6,12 @@ extension ReferenceModel {
     /// A revocation leaves the holder the time until its deadline, and at least its grace period. Waiting claims, and
     /// claims revoked *now*, end immediately.
     mutating func forceEnd(_ forcedEnd: ForcedEnd, _ header: RequestHeader) -> Outcome {
-        guard (1...Limits.noteBytes).contains(forcedEnd.by.utf8.count),
-            forcedEnd.note.utf8.count <= Limits.noteBytes, forcedEnd.by.isPrintable,
-            forcedEnd.note.isPrintable
-        else { return .refused(.malformed) }
+        guard var note = administratorNote(by: forcedEnd.by, note: forcedEnd.note, identity: header.identity) else {
+            return .refused(.malformed)
+        }
         if case .afterGrace(let grace) = forcedEnd.mode, grace > Limits.ttl.upperBound { return .refused(.malformed) }
         let (id, name) = (forcedEnd.claim.id, forcedEnd.claim.name)
         guard isValid(name: name) else { return .refused(.nameInvalid) }
-        var note = EndNote(by: forcedEnd.by, note: forcedEnd.note)
-        if !header.identity.isEmpty {
-            // A verified name takes the place of the given one.
-            let given = forcedEnd.by == header.identity ? "" : forcedEnd.by
-            let separator = given.isEmpty || forcedEnd.note.isEmpty ? "" : ": "
-            note = EndNote(by: header.identity, note: given + separator + forcedEnd.note)
-        }
         expireAndGrant(leaseOf: id)
         let delay = lockDelays.firstIndex { $0.claim == id && $0.until > logTime && (name.isEmpty || $0.name == name) }
         if let delay, forcedEnd.mode == .now {
@@ -46,6 +38,17 @@ extension ReferenceModel {
         return .endForced(claim: id, status(of: id), isRepeated: claim.scheduledEnd != nil)
     }
 
+    /// The author of an operator's command. A verified name takes the place of the given one. Nil for invalid texts.
+    func administratorNote(by name: String, note: String, identity: String) -> EndNote? {
+        guard (1...Limits.noteBytes).contains(name.utf8.count), note.utf8.count <= Limits.noteBytes, name.isPrintable,
+            note.isPrintable
+        else { return nil }
+        guard !identity.isEmpty else { return EndNote(by: name, note: note) }
+        let given = name == identity ? "" : name
+        let separator = given.isEmpty || note.isEmpty ? "" : ": "
+        return EndNote(by: identity, note: given + separator + note)
+    }
+
     /// A transfer is the only exception to the queue order: the holder chooses the next holder.
     mutating func transfer(_ transfer: LeaseTransfer, _ header: RequestHeader) -> Outcome {
         let id = transfer.claim.id
@@ -61,6 +64,7 @@ extension ReferenceModel {
         guard former.grant != nil, queue(for: former.name).contains(where: { $0.id == transfer.successor }) else {
             return .refused(.notWaiting)
         }
+        if let error = pauseError(for: former.name) { return .refused(error) }
         if let next = claims.first(where: { $0.id == transfer.successor }), let (reason, note) = refusal(ofWaiter: next)
         {
             refusedWaiters += 1

@@ -99,7 +99,9 @@ extension ReferenceModel {
         let added = shared.filter { !kept.joined().contains($0) }.dropFirst(room[..<age].reduce(0, +)).prefix(room[age])
         let healthy = active.filter { $0.declined.isEmpty || $0.declined.count < shared.count / active.count }
         return shared.filter { number in
-            if declines[number] > 0, let owner = owners[number] { return owner == worker }
+            if declines[number] > 0 || isPaused("\(group)/\(number)"), let owner = owners[number] {
+                return owner == worker
+            }
             let candidates = [healthy, active].flatMap { list in list.indices.map { list[(number + $0) % list.count] } }
             if (1...2).contains(declines[number]),
                 let other = candidates.first(where: { !$0.declined.contains(number) })

@@ -62,7 +62,7 @@ extension ReferenceModel {
     /// Grants a free slot to the next waiter, unless this entry has granted this lease already or the budget is
     /// exhausted. If the waiter has expired, only that is recorded. Waiters that may not hold the lease end instead.
     mutating func grantNextWaiter(of name: String) {
-        guard !grantedByEntry.contains(name) else { return }
+        guard !grantedByEntry.contains(name), !isPaused(name) else { return }
         while let first = claims.first(where: { $0.name == name && $0.grant == nil }), isAlive(first) {
             guard hasFreeSlot(name, for: first.capacity) else { return }
             if let budget = first.budget { expireService(budget.service) }
@@ -97,7 +97,9 @@ extension ReferenceModel {
 
     /// Records the end of a claim. After an involuntary end the slot stays blocked for the lock-delay, counted from the
     /// actual end and not from this entry.
-    mutating func endClaim(_ claim: Claim, _ reason: EndReason, note: EndNote? = nil, freesSlot: Bool = false) {
+    mutating func endClaim(
+        _ claim: Claim, _ reason: EndReason, note: EndNote? = nil, freesSlot: Bool = false, failureReason: String = ""
+    ) {
         let reason = reason == .expired && claim.id <= restoredThrough ? .restored : reason
         let note = note ?? (reason == claim.scheduledEnd?.reason ? claim.scheduledEnd?.note : nil)
         claims.removeAll { $0.id == claim.id }
@@ -112,14 +114,15 @@ extension ReferenceModel {
         endedClaims.removeFirst(evictionCount(endedClaims, part: 16) { weight(of: $0) })
         guard let grant = claim.grant else { return }
         let during = outages.filter { $0.index >= grant.token.rawValue && $0.at < claim.deadline }
-        recordPastTenure(
-            TenureView(
-                claimID: claim.id, token: grant.token, holder: claim.holder,
-                logTimes: grant.at..<min(claim.deadline, logTime),
-                grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
-                identity: claim.identity, renewedAt: lastRenewal(of: claim),
-                timeWithoutLeader: during.reduce(Nanoseconds.zero) { $0 + $1.duration }), of: claim.name)
-        recordRun(of: claim, reason, hasSucceeded: note == .succeeded)
+        var tenure = TenureView(
+            claimID: claim.id, token: grant.token, holder: claim.holder,
+            logTimes: grant.at..<min(claim.deadline, logTime),
+            grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
+            identity: claim.identity, renewedAt: lastRenewal(of: claim),
+            timeWithoutLeader: during.reduce(Nanoseconds.zero) { $0 + $1.duration })
+        if settings.level >= 2 { addDetails(to: &tenure, of: claim, failureReason: failureReason) }
+        recordPastTenure(tenure, of: claim.name)
+        recordRun(of: claim, tenure.reason, hasSucceeded: note == .succeeded, details: tenure.details)
         if !records.isEmpty { updateRecords(afterEndOf: claim, reason) }
         let isInvoluntary = [.expired, .revoked, .restored].contains(reason) && !freesSlot
         let from = min(claim.deadline, logTime)
@@ -130,6 +133,19 @@ extension ReferenceModel {
                 claim: claim.id, token: grant.token, name: claim.name, holder: claim.holder, identity: claim.identity,
                 capacity: claim.capacity,
                 budget: claim.budget, from: from, until: until))
+    }
+
+    /// A revocation is kept however the claim ends. A holder that obeys it counts as revoked.
+    private func addDetails(to tenure: inout TenureView, of claim: Claim, failureReason: String) {
+        tenure.details.failureReason = failureReason
+        if claim.id > restoredThrough, let job = claim.job { tenure.details.occurrence = job.occurrence }
+        if let pending = claim.scheduledEnd?.note {
+            tenure.details.revocation = pending
+            if tenure.reason == .released, tenure.note == nil { (tenure.reason, tenure.note) = (.revoked, pending) }
+        }
+        if tenure.reason == .revoked, claim.scheduledEnd != nil || !tenure.details.occurrence.isEmpty {
+            tenure.details.revocation = tenure.note
+        }
     }
 
     /// The last renewal by the wall clock, counted back from now. A grace period and a restore hide it.
@@ -208,7 +224,7 @@ extension ReferenceModel {
 
     /// Whether this entry may grant the claim: it is first in the queue of a lease with a free slot.
     private func isGrantable(_ claim: Claim) -> Bool {
-        claim.grant == nil && !grantedByEntry.contains(claim.name)
+        claim.grant == nil && !grantedByEntry.contains(claim.name) && !isPaused(claim.name)
             && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id
             && hasFreeSlot(claim.name, for: claim.capacity) && allows(claim.budget)
     }

@@ -15,9 +15,17 @@ extension ReferenceModel {
             holders: shown.map { claim in
                 LeaseView.Holder(
                     claimID: claim.id, token: claim.grant?.token ?? FencingToken(0), label: claim.holder,
-                    value: claim.value, ttl: claim.ttl, remaining: claim.deadline - logTime, capacity: claim.capacity)
+                    value: claim.value, ttl: claim.ttl, remaining: claim.deadline - logTime, capacity: claim.capacity,
+                    details: details(ofHolder: claim))
             }, holderCount: UInt32(holders.count), waiterCount: UInt32(queue(for: name).count), recordVersion: version,
             lockDelays: Array(runningLockDelays(of: name).prefix(Limits.lockDelaysPerView)))
+    }
+
+    func details(ofHolder claim: Claim) -> HolderDetails {
+        let grantedAt = claim.grant?.wallTime ?? .zero
+        return HolderDetails(
+            grantedAt: grantedAt, duration: max(Nanoseconds.zero, wallTime - grantedAt), identity: claim.identity,
+            occurrence: claim.job?.occurrence ?? "", revocation: claim.scheduledEnd?.note)
     }
 
     /// A lock-delay begins at the holder's deadline, whether or not its end is recorded.
@@ -64,7 +72,8 @@ extension ReferenceModel {
     func queueView(for name: String) -> [QueueView.Waiter] {
         queue(for: name).prefix(Limits.holdersPerView).map { claim in
             QueueView.Waiter(
-                claimID: claim.id, label: claim.holder, remaining: claim.deadline - logTime, capacity: claim.capacity)
+                claimID: claim.id, label: claim.holder, remaining: claim.deadline - logTime, capacity: claim.capacity,
+                waited: claim.queuedAt.flatMap { $0 == .zero ? nil : max(Nanoseconds.zero, wallTime - $0) })
         }
     }
 

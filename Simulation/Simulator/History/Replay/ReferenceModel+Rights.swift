@@ -40,7 +40,8 @@ extension ReferenceModel {
             let isUnknown = end.claim.name.isEmpty && !claims.contains { $0.id == end.claim.id }
             return isUnknown ? need(.manage, "") : need(.manage, end.claim)
         case .writeRecord(let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
-        case .forgetJob(let name): return need(.manage, name)
+        case .pause(let request): return need(.manage, request.prefix)
+        case .forgetJob(let name), .resume(let name): return need(.manage, name)
         case .settings, .quota, .endQuarantine, .holdQuarantine, .changeCredentials: return need(.administer, "")
         case .changeRights:
             let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)

@@ -42,7 +42,14 @@ extension ReferenceModel {
     func weight(of ended: EndedClaim) -> Int { 64 + padded(note: ended.note) }
 
     func weight(of past: (name: String, tenure: TenureView)) -> Int {
-        160 + padded(past.name, past.tenure.holder, past.tenure.identity, note: past.tenure.note)
+        var details: [UInt8] = []
+        if !past.tenure.details.isEmpty {
+            // The details follow the length of the note, which is then present even without a note.
+            if past.tenure.note == nil { details = [0, 0] }
+            past.tenure.details.encode(into: &details)
+        }
+        return 160
+            + padded(past.name, past.tenure.holder, past.tenure.identity, bytes: details.count, note: past.tenure.note)
     }
 
     /// The weight of the state of one identity, or of all.
@@ -110,7 +117,7 @@ extension ReferenceModel {
         case .acquire(let acquire): return limit(taking: acquire.name)
         case .update, .transfer: return reserveLimit
         case .renew, .release, .complete, .cancel: return stateLimit
-        case .forgetJob: return administers ? .max : reserveLimit
+        case .forgetJob, .pause, .resume: return administers ? .max : reserveLimit
         case .forceEnd, .settings, .quota, .endQuarantine, .holdQuarantine, .changeRights, .changeCredentials:
             return administers ? .max : stateLimit
         case .writeRecord(let write):

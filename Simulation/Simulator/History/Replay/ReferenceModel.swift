@@ -34,6 +34,8 @@ struct ReferenceModel {
         var fullTTL: Nanoseconds?
         /// The credential of a waiter, until a renewal after its end.
         var credential: UInt64 = 0
+        /// When it joined the queue, from level 2 on.
+        var queuedAt: WallTime?
         /// The start of the tenure, or nil while it waits.
         var grant: Grant?
         /// The end that an administrator has set.
@@ -142,6 +144,10 @@ struct ReferenceModel {
     var rights = RightsModel()
     /// Limits of claims under a prefix, in byte order.
     var quotas: [(prefix: String, limit: UInt32, countedThrough: String?)] = []
+    /// The paused prefixes. Their order never matters.
+    var pauses: [PausedPrefix] = []
+    /// The reason that the command of this entry gives for its release.
+    private(set) var failureReason = ""
     /// The credentials.
     var credentials: [(id: UInt64, hash: CredentialHash, identity: String, lastSecond: UInt64)] = []
     /// Leases that this entry has granted. Each may be granted once per entry.
@@ -182,6 +188,7 @@ struct ReferenceModel {
         logTime = max(logTime, header.logTime)
         wallTime = header.wallTime
         retentionStart = max(retentionStart, logTime - settings.retention)
+        pauses = pauses.filter { $0.until ?? .never > logTime }
         grantedByEntry.removeAll()
         events.removeAll()
         recordedExpirations = 0
@@ -217,7 +224,11 @@ struct ReferenceModel {
     /// Executes a command that is not a retry, without checking its rights.
     mutating func execute(_ command: Command) -> Outcome {
         let header = command.header
+        guard settings.level >= 2 || !command.needsLevel2 else { return .refused(.notSupported) }
+        failureReason = command.failureReason
         switch command.operation {
+        case .pause(let request): return pause(request, by: header.identity)
+        case .resume(let prefix): return resume(prefix)
         case .renew: return .refused(.malformed)
         case .acquire(let request):
             if let error = validationError(of: request) { return .refused(error) }
@@ -262,7 +273,7 @@ struct ReferenceModel {
         }
         var reserve: UInt64 = 0
         switch command.operation {
-        case .settings, .changeRights, .changeCredentials: reserve = Limits.operatorReserve
+        case .settings, .changeRights, .changeCredentials, .pause, .resume: reserve = Limits.operatorReserve
         default: break
         }
         let isWithoutRights = known == nil && holdsNothing(identity)
@@ -407,9 +418,13 @@ extension Command {
         switch operation {
         case .release, .complete, .cancel, .forceEnd: true
         case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .holdQuarantine, .changeRights,
-            .changeCredentials, .writeRecord, .forgetJob:
+            .changeCredentials, .writeRecord, .forgetJob, .pause, .resume:
             false
         }
+    }
+
+    fileprivate var needsLevel2: Bool {
+        operation.kind == .pause || operation.kind == .resume || !failureReason.isEmpty
     }
 
     /// The command without fields that may differ between attempts.

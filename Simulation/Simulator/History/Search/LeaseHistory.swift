@@ -123,7 +123,7 @@ struct LeaseHistory {
             observations.append(Observation(token: held.token.rawValue, holder: held.holder, call: number))
             guard !hasLockDelays else { return }
             add(operation, number, .observedHeld(token: held.token.rawValue, value: nil))
-        case .refused(.alreadyDone(let completion)):
+        case .refused(.alreadyDone(let completion)) where !completion.holder.isEmpty:
             // The tenure that completed the work has ended.
             let token = completion.token.rawValue
             observations.append(Observation(token: token, holder: completion.holder, call: number))

@@ -63,9 +63,7 @@ package struct ForcedEndView: ~Escapable {
     }
 
     var validationError: LeaseError? {
-        guard (1...Limits.noteBytes).contains(by.byteCount), note.byteCount <= Limits.noteBytes, by.isPrintableText,
-            note.isPrintableText
-        else { return .malformed }
+        guard EndNote.isValid(by: by, note: note) else { return .malformed }
         if case .afterGrace(let grace) = mode, grace > Limits.ttl.upperBound { return .malformed }
         return claim.validationError
     }

@@ -64,7 +64,7 @@ package struct Standby: Sendable {
     package mutating func retry(after code: ErrorCode, _ errorClass: ErrorClass, now: MonotonicTime) -> Retry? {
         guard !errorClass.endsStandby(wasAccepted: wasAccepted) else { return nil }
         // An acquire with a wait gets these errors only when its time in the queue is over.
-        let hasLeftQueue = errorClass == .ended || code == .held || code == .budgetExceeded
+        let hasLeftQueue = errorClass == .ended || code == .held || code == .paused || code == .budgetExceeded
         guard queuesAgain || errorClass != .ended else { return nil }
         // After the deadline, the call fails, with one exception. If an acquire with a wait was refused for a reason
         // such as a full quota, send one last acquire without a wait, so that the final error can name the holder.

@@ -1,0 +1,104 @@
+package import LeaseModel
+internal import LeaseholdBase
+
+/// Reads of scheduled jobs.
+extension StateMachine {
+    /// The last success of the job of a lease.
+    package func completion(ofLeaseNamed name: RawSpan) -> Completion? {
+        jobStore.job(named: name)?.lastSuccess?.tenure
+    }
+
+    /// The number of jobs that have not succeeded for a period and a quarter.
+    /// - Complexity: O(overdue jobs).
+    package var overdueJobCount: Int { jobStore.overdueCount(at: logTime) }
+
+    /// The number of jobs with an unrepaired failure.
+    ///
+    /// A job does not count while the first retry of its failure runs: a long job that the next machine repairs would
+    /// otherwise raise an alert. Later retries count, so that a job which fails again and again does raise it.
+    /// - Complexity: O(running jobs × log jobs) if any job is failing.
+    package var failingJobCount: Int {
+        guard jobStore.failingCount > 0, var cursor = runningJobsCursor(prefix: RawSpan(), after: RawSpan()) else {
+            return 0
+        }
+        var count = jobStore.failingCount
+        while let run = nextRunningJob(&cursor, prefix: RawSpan()) {
+            let job = jobStore.job(named: claimStore.name(ofLease: claimStore.claims[run].lease))
+            if job?.hasFailedOnlyOnce(at: Text.string(claimStore.occurrence(ofClaim: run))) == true { count -= 1 }
+        }
+        return count
+    }
+
+    /// One page of the jobs whose names begin with `prefix` and come after `after`. A page ends after `limit` jobs or
+    /// about `maxBytes` of their encoding.
+    /// - Parameter includesFirstRuns: Whether to list jobs whose first run has not ended. Clients of version 0.1.0
+    ///   expect that every job has a success or a failure.
+    /// - Complexity: O(size of the page + log jobs).
+    package func jobPage(
+        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int, includesFirstRuns: Bool = true
+    ) -> JobViewPage {
+        var (page, bytes) = (JobViewPage(jobs: []), 0)
+        guard var cursor = runningJobsCursor(prefix: prefix, after: after) else { return page }
+        var nextRun = nextRunningJob(&cursor, prefix: prefix)
+
+        func append(_ view: JobView) {
+            page.hasMore = page.jobs.count >= min(max(limit, 1), Limits.leasesPerPage) || bytes >= maxBytes
+            guard !page.hasMore else { return }
+            bytes += view.encodedByteCount
+            page.jobs.append(view)
+        }
+        /// Appends the first runs before a stored job, or all of them. Returns the run of that job.
+        func advanceRuns(to job: Job?) -> ClaimSlot? {
+            while !page.hasMore, let run = nextRun {
+                let name = claimStore.name(ofLease: claimStore.claims[run].lease).array
+                if job?.name.lexicographicallyPrecedes(name) == true { break }
+                nextRun = nextRunningJob(&cursor, prefix: prefix)
+                if job?.name == name { return run }
+                if includesFirstRuns { append(view(ofFirstRun: run, named: name)) }
+            }
+            return nil
+        }
+
+        jobStore.visit(prefix: prefix, after: after) { job in
+            let run = advanceRuns(to: job)
+            if !page.hasMore { append(view(of: job, running: run)) }
+            return !page.hasMore
+        }
+        _ = advanceRuns(to: nil)
+        return page
+    }
+
+    private func runningJobsCursor(prefix: RawSpan, after: RawSpan) -> OrderedIndex.Cursor? {
+        claimStore.cursor(in: claimStore.runningJobs, prefix: prefix, after: after)
+    }
+
+    /// The next run that holds a lease with this prefix. Skips runs that have expired, and those from before a restore.
+    private func nextRunningJob(_ cursor: inout OrderedIndex.Cursor, prefix: RawSpan) -> ClaimSlot? {
+        while let lease = claimStore.runningJobs.next(&cursor), claimStore.name(ofLease: lease).hasPrefix(prefix) {
+            let run = claimStore.leases[lease].holders.first
+            if claimStore.claims[run].deadline > logTime, !isRestored(claimStore.claims[run].id) { return run }
+        }
+        return nil
+    }
+
+    private func view(ofFirstRun run: ClaimSlot, named name: [UInt8]) -> JobView {
+        let period = claimStore.details(ofClaim: run).job.period
+        return view(
+            of: Job(name: name, owner: [], period: period, awaitedSince: logTime, lastRunAt: logTime), running: run)
+    }
+
+    private func view(of job: Job, running run: ClaimSlot?) -> JobView {
+        var view = JobView(
+            name: String(decoding: job.name, as: UTF8.self), period: job.period, lastSuccess: job.lastSuccess,
+            lastFailure: job.lastFailure, done: job.completions.map(\.occurrence),
+            overdueIn: job.period == .zero ? .zero : job.overdueAt - logTime)
+        view.unrepaired = job.unrepaired
+        view.running = run.map { run in
+            RunningJob(
+                claimID: claimStore.claims[run].id, token: claimStore.claims[run].token,
+                holder: Text.string(claimStore.holder(ofClaim: run)),
+                isForced: claimStore.details(ofClaim: run).job.isForced, details: details(ofHolder: run))
+        }
+        return view
+    }
+}

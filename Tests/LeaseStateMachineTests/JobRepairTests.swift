@@ -1,0 +1,145 @@
+import LeaseModel
+import LeaseStateMachine
+import LeaseholdBase
+import XCTest
+
+/// Why a run has ended, when a job is repaired, and how long it remembers its successes.
+final class JobRepairTests: XCTestCase {
+    private var log = TestLog(level: 2)
+    private let revocation = EndNote(by: "ops", note: "why")
+
+    override func tearDown() { XCTAssertEqual(log.violations, []) }
+
+    private var jobs: [JobView] {
+        log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: .max).jobs
+    }
+    private var history: [TenureView] { log.machine.history(ofLeaseNamed: Array("job".utf8).span.bytes) }
+
+    private func scheduled(_ occurrence: String) -> JobRequest { JobRequest(occurrence, period: .seconds(86_400)) }
+
+    /// Returns the claim, or nil if the run is refused.
+    @discardableResult private func start(_ job: JobRequest?, name: String = "job") -> ClaimReference? {
+        let outcome = log.apply(.acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), job: job)))
+        guard case .acquired(let claim, _) = outcome else { return nil }
+        return ClaimReference(id: claim, name: name)
+    }
+
+    @discardableResult private func run(_ job: JobRequest, succeeds: Bool = true) -> Bool {
+        guard let claim = start(job) else { return false }
+        log.apply(succeeds ? .complete(claim) : .release(claim))
+        return true
+    }
+
+    func testHolderThatObeysARevocationIsRecordedAsRevoked() throws {
+        let claim = try XCTUnwrap(start(scheduled("5")))
+        log.forceEnd(claim.id.rawValue, .afterGrace(.zero))
+        XCTAssertEqual(log.machine.lease(named: "job").holders.map(\.details?.revocation), [revocation])
+        XCTAssertEqual(log.apply(.release(claim), reason: "SIGTERM"), .released(claim: claim.id, .released))
+        try log.reload()
+        let details = EndDetails(occurrence: "5", failureReason: "SIGTERM", revocation: revocation)
+        XCTAssertEqual(history.map(\.reason), [.revoked])
+        XCTAssertEqual(history.map(\.details), [details])
+        XCTAssertEqual(jobs.map(\.lastFailure?.reason), [.revoked])
+        XCTAssertEqual(jobs.map(\.lastFailure?.details), [details])
+    }
+
+    func testSuccessAfterARevocationKeepsBoth() throws {
+        let claim = try XCTUnwrap(start(scheduled("5")))
+        log.forceEnd(claim.id.rawValue, .afterGrace(.zero))
+        log.apply(.complete(claim))
+        XCTAssertEqual(history.map(\.result), [.succeeded])
+        XCTAssertEqual(history.map(\.revocation), [revocation])
+    }
+
+    func testReasonBelongsOnlyToTheReleasedClaim() throws {
+        start(nil, name: "job")
+        log.now = .seconds(5)
+        let claim = try XCTUnwrap(start(nil, name: "other"))
+        log.now = .seconds(10)
+        log.apply(.release(claim), reason: "ValueError")
+        XCTAssertEqual(history.map(\.result), [nil])
+        XCTAssertEqual(log.machine.history(ofLeaseNamed: Array("other".utf8).span.bytes).map(\.result), [.failed])
+    }
+
+    func testInvalidReasonIsIgnored() throws {
+        for reason in [String(repeating: "x", count: Limits.failureReasonBytes + 1), "a\nb"] {
+            let claim = try XCTUnwrap(start(nil))
+            XCTAssertEqual(log.apply(.release(claim), reason: reason), .released(claim: claim.id, .released))
+            XCTAssertEqual(history.first?.details, EndDetails())
+        }
+    }
+
+    func testCatchUpRepairsOnlyItsOwnFailure() {
+        run(scheduled("5"), succeeds: false)
+        run(JobRequest("4"), succeeds: false)
+        XCTAssertEqual(jobs.map(\.unrepaired), [["5", "4"]])
+        run(JobRequest("4"))
+        XCTAssertEqual(jobs.map(\.unrepaired), [["5"]])
+        XCTAssertEqual(log.machine.failingJobCount, 1)
+    }
+
+    func testOccurrenceALaterScheduledRunOrAForcedRunRepairsAJob() {
+        for repair in [scheduled("5"), JobRequest("5"), scheduled("6"), JobRequest("4", isForced: true)] {
+            log = TestLog(level: 2)
+            run(scheduled("5"), succeeds: false)
+            run(repair)
+            XCTAssertEqual(jobs.map(\.isFailing), [false], "\(repair)")
+            XCTAssertEqual(log.machine.failingJobCount, 0)
+        }
+    }
+
+    func testJobWithoutAPeriodIsJudgedByItsLastRun() {
+        run(JobRequest("a"), succeeds: false)
+        run(JobRequest("b"))
+        XCTAssertEqual(jobs.map(\.isFailing), [false])
+    }
+
+    func testGaugeSparesOnlyTheFirstRetry() throws {
+        run(scheduled("5"), succeeds: false)
+        let retry = try XCTUnwrap(start(scheduled("5")))
+        XCTAssertEqual(log.machine.failingJobCount, 0)
+        log.apply(.release(retry))
+        start(scheduled("5"))
+        XCTAssertEqual(log.machine.failingJobCount, 1)
+    }
+
+    func testLongCatchUpForgetsOnlyItsOldestRunsAndKeepsTheWeight() throws {
+        log.checksInvariants = false
+        run(scheduled("today"))
+        for day in 1...20 { run(JobRequest("day \(day)")) }
+        let weight = log.machine.stateBytes
+        for day in 21...408 { run(JobRequest("day \(day)")) }
+        XCTAssertEqual(log.machine.stateBytes, weight)
+        try log.reload()
+        XCTAssertEqual(jobs.first?.done, (402...408).reversed().map { "day \($0)" } + ["today"])
+        XCTAssertFalse((2...408).contains { run(JobRequest("day \($0)")) } || run(scheduled("today")))
+        start(JobRequest("day 2"))
+        XCTAssertEqual(log.output.outcome, .refused(.alreadyDone(Completion(ofOlder: "day 2"))))
+        XCTAssertTrue(run(JobRequest("day 1")))
+    }
+
+    func testRaisingTheLevelKeepsJobsAndTheirWeight() {
+        log = TestLog(level: 1)
+        for day in 1...8 { run(JobRequest("\(day)")) }
+        run(scheduled("9"), succeeds: false)
+        log.apply(.settings([SettingChange(.tenures, 0)]))
+        let (before, weight) = (jobs, log.machine.stateBytes)
+        log.apply(.settings([SettingChange(.level, 2)]))
+        XCTAssertEqual(jobs, before)
+        XCTAssertEqual(log.machine.stateBytes, weight)
+        run(JobRequest("0"))
+        XCTAssertEqual(jobs.map(\.unrepaired), [["9"]])
+        XCTAssertFalse(run(JobRequest("1")))
+    }
+
+    func testPageMergesFirstRunsWithStoredJobs() {
+        run(scheduled("5"))
+        for name in ["a", "job", "z"] { start(scheduled("6"), name: name) }
+        log.pulse(after: .seconds(2))
+        XCTAssertEqual(jobs.map(\.name), ["a", "job", "z"])
+        XCTAssertEqual(jobs.map(\.running?.details.duration), [.seconds(2), .seconds(2), .seconds(2)])
+        let page = log.machine.jobPage(prefix: RawSpan(), after: Array("a".utf8).span.bytes, limit: 1, maxBytes: .max)
+        XCTAssertEqual(page.jobs.map(\.name), ["job"])
+        XCTAssertTrue(page.hasMore)
+    }
+}

@@ -145,8 +145,8 @@ let impure: [Target] = [
             "Leasehold", "LeaseholdGateway",
         ], swiftSettings: strict + quickDebugBuild, linkerSettings: withoutOrigin),
     .executableTarget(
-        name: "leasehold-examples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker", "server"],
-        swiftSettings: relaxed),
+        name: "leasehold-examples", dependencies: ["Leasehold"], path: "Tools/examples",
+        exclude: ["worker", "server", "java"], swiftSettings: relaxed),
     .executableTarget(
         name: "leasehold-worker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: relaxed),
     .executableTarget(

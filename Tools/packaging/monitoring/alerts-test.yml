@@ -151,6 +151,26 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
+      # The next machine repairs the first failure after three minutes. Node 2 is cut off, and has missed that.
+      # The second failure stays, also after node 3 has become the leader.
+      - {series: 'leasehold_jobs_failing{job="leasehold", instance="1"}', values: 0x4 1x2 0x11 1x20}
+      - {series: 'leasehold_jobs_failing{job="leasehold", instance="2"}', values: 0x4 1x35}
+      - {series: 'leasehold_jobs_failing{job="leasehold", instance="3"}', values: 0x4 1x2 0x11 1x20}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x22 0x17}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="3"}', values: 0x22 1x17}
+    alert_rule_test:
+      - {eval_time: 7m, alertname: LeaseholdJobsFailing, exp_alerts: []}
+      - {eval_time: 19m, alertname: LeaseholdJobsFailing, exp_alerts: []}
+      - eval_time: 25m
+        alertname: LeaseholdJobsFailing
+        exp_alerts:
+          - exp_labels: {job: leasehold, severity: warning}
+            exp_annotations:
+              summary: "Scheduled jobs with a failure that no run has repaired: 1."
+              description: "Run leasehold job list for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
+  - interval: 1m
+    input_series:
       # Node 2 is cut off, and has missed the last success.
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x19 2x20}
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="2"}', values: 1x40}

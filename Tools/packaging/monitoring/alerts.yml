@@ -141,13 +141,21 @@ groups:
         annotations:
           summary: "A client of {{ $labels.instance }} renews a claim that the cluster has not granted yet."
           description: "If volumes were restored from snapshots, run leasehold backup restore. Otherwise a client sends wrong IDs."
+      # The gauge leaves out a job while the first retry of its failure runs, however long that takes.
+      - alert: LeaseholdJobsFailing
+        expr: max by (job) (leasehold_jobs_failing and leasehold_raft_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Scheduled jobs with a failure that no run has repaired: {{ $value }}."
+          description: "Run leasehold job list for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
       - alert: LeaseholdJobsOverdue
         expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Scheduled jobs without a success for a period and a quarter: {{ $value }}."
-          description: "Run leasehold job list. Repair the job and run it with --force, or retire it with leasehold job forget."
+          description: "Run leasehold job list. End a forgotten pause with leasehold resume. Otherwise remove the cause and run the job's usual command again, or retire the job with leasehold job forget."
       - alert: LeaseholdPartitionsFailing
         # A decline ends for a few seconds when its worker tries again.
         expr: >-
@@ -157,7 +165,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Partitions have no owner, or their work keeps failing."
-          description: "Find the group on the live page, run leasehold partitions, and read the logs of the workers."
+          description: "Find the group on the live page, run leasehold partitions, and read the logs of the workers. leasehold status shows whether the group is paused."
       - alert: LeaseholdCertificateExpires
         expr: >-
           leasehold_certificate_expiration_timestamp_seconds - time()

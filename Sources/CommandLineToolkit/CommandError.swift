@@ -29,10 +29,12 @@ package struct CommandError: Error, Sendable {
         exitStatus = code.exitStatus
     }
 
-    package var json: JSON {
-        .object(
-            [("error", .string(code.rawValue)), ("class", .string(errorClass.name)), ("message", .string(message))]
-                + details)
+    package var json: JSON { .object(members) }
+
+    /// The keys of the JSON form.
+    package var members: [JSON.Member] {
+        [("error", .string(code.rawValue)), ("class", .string(errorClass.name)), ("message", .string(message))]
+            + details
     }
 
     /// The flag does not exist, or not for this command.

@@ -1,9 +1,19 @@
+import LeaseholdBase
+import LeaseholdReplica
 import TestSupport
 import XCTest
 
 @testable import LeaseholdServer
 
 final class EventLogWriterTests: XCTestCase {
+    func testJSONLineIsOneLineAndKeepsItsOwnKeys() {
+        let line = LogLine(.error, "fatal", "a\n\"b\"")
+        let json = EventLogWriter.json(
+            of: line, at: "T", details: [("level", .number(2)), ("error", .string("usage"))])
+        XCTAssertEqual(
+            json.text, #"{"time": "T", "level": "error", "event": "fatal", "message": "a\n\"b\"", "error": "usage"}"#)
+    }
+
     func testTimestampsAreRFC3339() {
         let cases: [(milliseconds: UInt64, text: String)] = [
             (0, "1970-01-01T00:00:00.000Z"),

@@ -22,12 +22,16 @@ package struct Dispatcher: Sendable {
     package func run(_ line: [String], raw: [[UInt8]] = []) -> Int32 {
         // Errors in the command line itself are already reported in this format.
         let output = Output(format: Self.formatOfErrors(line))
+        // If the line cannot be parsed, its first plain word is probably the command.
+        var name = line.first { !$0.hasPrefix("-") && OutputFormat(rawValue: $0) == nil }
         do throws(CommandError) {
             switch try parse(line, raw: raw) {
             case .show(let text):
                 try output.write(text)
                 return 0
             case .run(let command, let given):
+                name = command.name
+                if Self.isServer(name) { EventLogWriter.writesJSON = given.output.format != .table }
                 try command.refuseMistypedPaths(given: given)
                 try command.refuseMistypedVariables(given: given)
                 if command.isServerSide { Self.dropClientVariables() }
@@ -41,10 +45,21 @@ package struct Dispatcher: Sendable {
                 } catch { throw configured.addingOrigins(to: error) }
             }
         } catch {
-            output.write(error)
+            if Self.isServer(name), output.format != .table { Self.logAsJSON(error) } else { output.write(error) }
             if let signal = error.signal { CurrentProcess.end(bySignal: signal) }
             return error.exitStatus
         }
+    }
+
+    private static func isServer(_ name: String?) -> Bool {
+        name == Subcommand.serve.name || name == Subcommand.gateway.name
+    }
+
+    /// Writes the error that ends a server as one more event, so that a log collector can parse every line.
+    private static func logAsJSON(_ error: CommandError) {
+        EventLogWriter.writesJSON = true
+        let line = LogLine(.error, "fatal", error.message)
+        StandardStream.error.write(EventLogWriter.text(of: line, details: error.members))
     }
 
     /// A server shares code with clients, and may be started in the shell of one.
@@ -56,7 +71,7 @@ package struct Dispatcher: Sendable {
 
     /// Before a server reads its first file.
     private static func startWatchdog(for command: Subcommand) throws(CommandError) {
-        guard command.name == Subcommand.serve.name || command.name == Subcommand.gateway.name else { return }
+        guard isServer(command.name) else { return }
         do throws(SystemError) { try FileWatchdog.start() } catch { throw CommandError(error) }
     }
 

@@ -21,6 +21,8 @@ enum BackupProcess {
 
     /// The first argument, which is not a command for users.
     private static var subcommand: String { "scheduled-backup" }
+    /// The last argument if the node logs JSON, because both write to the same standard error.
+    private static var jsonFlag: String { "--output=json" }
     private static var timeout: Nanoseconds { .seconds(3_600) }
     /// What the process needs beside the state: the program, and the recent part of the log.
     private static var otherBytes: Int { 96 << 20 }
@@ -38,7 +40,8 @@ enum BackupProcess {
                 "a backup needs a copy of the state, but the node uses \(used >> 20) of its "
                     + "\(limit >> 20) MiB; raise the memory limit")
         }
-        var options = ChildProcess.Options(arguments: ["leasehold", subcommand, data, path])
+        let format = EventLogWriter.writesJSON ? [jsonFlag] : []
+        var options = ChildProcess.Options(arguments: ["leasehold", subcommand, data, path] + format)
         options.diesWithParent = true
         let status: ExitStatus
         let deadline = SystemClocks.monotonic + timeout
@@ -76,7 +79,9 @@ enum BackupProcess {
 
     /// Writes a backup if the arguments say so. Returns the exit status, or nil for any other process.
     static func runIfRequested(_ words: [String]) -> Int32? {
-        guard words.count == 3, words[0] == subcommand else { return nil }
+        let writesJSON = words.last == jsonFlag
+        guard words.count == (writesJSON ? 4 : 3), words[0] == subcommand else { return nil }
+        EventLogWriter.writesJSON = writesJSON
         CurrentProcess.setName("lease-backup")
         CurrentProcess.lowerPriority()
         do throws(CommandError) {

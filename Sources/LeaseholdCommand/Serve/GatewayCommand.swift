@@ -22,6 +22,7 @@ extension Subcommand {
             Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
             cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
             In a cluster with TLS, callers of the API need credentials: the gateway accepts no client certificates.
+            With -o json, each log line is a JSON object.
 
             Every flag can also come from the file in --config, or from the environment:
             --listen-http is LEASEHOLD_SERVE_LISTEN_HTTP.
@@ -73,6 +74,8 @@ extension Subcommand {
         do throws(SystemError) {
             let signals = try SignalQueue([.interrupt, .terminate])
             try gateway.watch(signals)
+            let nodes = cluster.map(\.description).joined(separator: ",")
+            EventLogWriter().write(LogLine(.info, "serving", "gateway http \(endpoint) nodes \(nodes)"))
             ServiceNotification.ready.send()
             try gateway.run { () throws(SystemError) in
                 guard try signals.next() != nil else { return true }

@@ -45,6 +45,8 @@ extension Subcommand {
 
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
 
+            The node logs to standard error. With -o json, each line is a JSON object with time, level, event and message.
+
             Every flag can also come from the file in --config, or from the environment:
             --listen-peer is LEASEHOLD_SERVE_LISTEN_PEER. The variables of clients have no effect.
             The command line takes precedence over the environment, and the environment over the file.

@@ -1,4 +1,4 @@
-internal import LeaseholdBase
+package import LeaseholdBase
 package import LeaseholdReplica
 internal import LeaseholdSystem
 
@@ -15,6 +15,14 @@ package struct EventLogWriter: Sendable {
     private static let maxLines = 1_024
     /// Finding this out takes a system call on the file, which may hang.
     private static let isJournal = !StandardStream.error.journalPrefix(.info).isEmpty
+
+    private static let isJSON = Monitor(false)
+
+    /// Whether each line of this process is a JSON object. Set this before the first line.
+    package static var writesJSON: Bool {
+        get { isJSON.withLock { $0 } }
+        set { isJSON.withLock { $0 = newValue } }
+    }
 
     package init() {}
 
@@ -52,7 +60,9 @@ package struct EventLogWriter: Sendable {
         backlog.withLock { $0.hasThread = true }
     }
 
-    private static func text(of line: LogLine) -> String {
+    /// Formats a line for standard error, with the current time.
+    /// - Parameter details: Further keys of a JSON line.
+    package static func text(of line: LogLine, details: [JSON.Member] = []) -> String {
         let time = Self.timestamp(SystemClocks.wall.rawValue)
         let priority: StandardStream.Priority =
             switch line.level {
@@ -61,7 +71,17 @@ package struct EventLogWriter: Sendable {
             case .error: .error
             }
         let prefix = isJournal ? "<\(priority.rawValue)>" : ""
+        if writesJSON { return "\(prefix)\(json(of: line, at: time, details: details).text)\n" }
         return "\(prefix)\(time) \(line.level.rawValue) \(line.event) \(printable(line.message))\n"
+    }
+
+    /// The four keys of every line come first, and no detail replaces them.
+    static func json(of line: LogLine, at time: String, details: [JSON.Member]) -> JSON {
+        let members: [JSON.Member] = [
+            ("time", .string(time)), ("level", .string(line.level.rawValue)), ("event", .string(line.event)),
+            ("message", .string(line.message)),
+        ]
+        return .object(members + details.filter { detail in !members.contains { $0.key == detail.key } })
     }
 
     /// Formats a wall-clock time in nanoseconds as RFC 3339, in UTC with milliseconds.

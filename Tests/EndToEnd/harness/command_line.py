@@ -119,7 +119,10 @@ class CommandLine:
         assert (found, output) == (status, ""), f"exit status and output of {shown!r} ({error.strip()[:300]})"
         value = parsed(error.splitlines()[-1] if error else "", words)
         assert value.get("error") == code, f"error code of {shown!r}"
-        check_keys(value, ["error", "class", "message", *keys], words)
+        # A server writes its error as a line of its log.
+        is_server = words[0] in ("serve", "gateway")
+        common = ["time", "level", "event", "message", "error", "class"] if is_server else ["error", "class", "message"]
+        check_keys(value, [*common, *keys], words)
         assert value["message"].strip() != "", f"the error of {shown!r} has no message"
         found, output, error = self.run(*words, seconds=seconds)
         assert (found, output) == (status, ""), f"exit status and output of {shown!r} as a table"

@@ -239,7 +239,9 @@ let tests: [Target] = [
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdTestingTests",
-        dependencies: ["LeaseholdBase", "LeaseholdSystem", "Leasehold", "LeaseholdTesting"],
+        dependencies: [
+            "LeaseholdBase", "LeaseModel", "LeaseholdClientCore", "LeaseholdSystem", "Leasehold", "LeaseholdTesting",
+        ],
         swiftSettings: forTests),
     .testTarget(
         name: "SimulatorTests", dependencies: everyPureTarget + ["DiskSimulator", "Simulator", "TestSupport"],

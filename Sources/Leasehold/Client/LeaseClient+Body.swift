@@ -122,7 +122,9 @@ extension LeaseClient {
         // An administrator may have ended a lease. That has cancelled the body, so its result may be incomplete.
         let ending = tenures.compactMap { $0.pendingEndReason.map($0.lostError) }.first
         if !lost.isEmpty || ending != nil { end.wasStopped = true }
-        if recordsSuccess, !end.wasStopped, end.error == nil {
+        if end.wasStopped || end.error != nil {
+            recordIncompleteWork(under: tenures, end, isJob: recordsSuccess)
+        } else if recordsSuccess {
             for tenure in tenures { tenure.withValidity { validity, _ in validity.recordsSuccess = true } }
         }
         if !Task.isCancelled { end.loss = ending }
@@ -137,6 +139,18 @@ extension LeaseClient {
         guard let (tenure, reason) = lost.first(where: { $0.reason != .hung }) ?? lost.first else { return }
         // Only the client's thread knows why a lease expired.
         end.loss = tenure.lostError(tenure.endReasonForWork ?? reason)
+    }
+
+    /// Gives the releases their reason, if the body has failed.
+    private func recordIncompleteWork(under tenures: [SharedTenure], _ end: BodyEnd, isJob: Bool) {
+        let error = end.error.map {
+            WorkError(typeName: String(describing: type(of: $0)), reportsInterruption: Self.reportsInterruption($0))
+        }
+        for tenure in tenures {
+            tenure.withValidity { validity, _ in
+                validity.recordEndOfWork(error: error, wasStopped: end.wasStopped, isJob: isJob)
+            }
+        }
     }
 
     /// Releases leases at the same time. Returns the loss of one that an administrator had already ended.

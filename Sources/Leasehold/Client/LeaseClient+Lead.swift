@@ -86,7 +86,9 @@ extension ClientThread {
     func pause(
         after error: LeaseholdError, acquiring name: String, _ pacer: inout RetryPacer
     ) async throws(CancellationError) {
-        let delay = Duration(pacer.nextDelay(atLeast: error.retryAfter.map { Nanoseconds($0) } ?? .zero))
+        let minimum = error.retryAfter.map { Nanoseconds($0) } ?? .zero
+        let delay = Duration(
+            error.errorCode == .paused ? pacer.nextDelayDuringPause() : pacer.nextDelay(atLeast: minimum))
         callbackQueue.warn(ofFailedAcquire: name, error, retryAfter: delay, now: now)
         try await pause(for: delay)
     }

@@ -116,7 +116,7 @@ public final class LeaseClient: Sendable {
         _ name: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws -> LeaseStatus {
         let lease = try await thread.call(CoreRequest.get(name, consistency), timeout: timeout)
-        return LeaseStatus(lease.lease, ReadPoint(lease.metadata))
+        return LeaseStatus(lease.lease, ReadPoint(lease.metadata), pauses: lease.pauses)
     }
 
     /// Reads a page of the leases that are held and whose names begin with a prefix, in the byte order of names.

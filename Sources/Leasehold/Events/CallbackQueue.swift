@@ -51,13 +51,14 @@ final class CallbackQueue: Sendable {
     }
 
     /// Reports an acquire that will be repeated. Standard error gets only a few of them, however many calls wait, and so
-    /// do handlers during an outage.
+    /// do handlers during an outage or a pause.
     /// - Parameter isRare: Whether the caller limits its reports itself.
     func warn(
         ofFailedAcquire name: String, _ error: LeaseholdError, retryAfter delay: Duration, isRare: Bool = false,
         now: MonotonicTime
     ) {
-        let isWanted = hasEventHandlers && (isRare || error.errorClass != .unavailable)
+        let isRepeatedForLong = error.errorClass == .unavailable || error.errorCode == .paused
+        let isWanted = hasEventHandlers && (isRare || !isRepeatedForLong)
         guard isWanted || failedAcquires.withLock({ $0.allow(error.errorCode, now: now) }) else { return }
         warn(.acquireFailed(name: name, error, retryAfter: delay))
     }

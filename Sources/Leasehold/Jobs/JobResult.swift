@@ -4,7 +4,8 @@ internal import LeaseholdBase
 @nonexhaustive public enum JobResult<Value> {
     /// The body has run, and returned this value.
     case ran(Value, occurrence: String)
-    /// The body has not run, because this run had completed the occurrence.
+    /// The body has not run, because this run had completed the occurrence. If the cluster remembers the occurrence
+    /// only as a hash, the run has an empty holder, and its token and times are zero.
     case skipped(ScheduledJob.Run)
 
     /// The occurrence of the call.

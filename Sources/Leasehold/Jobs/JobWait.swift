@@ -2,9 +2,9 @@
 @nonexhaustive public enum JobWait: Hashable, Sendable {
     /// The run waits for one period, or for a day if the caller names its occurrence.
     case onePeriod
-    /// The run does not wait, and fails with `.refused(.held)`.
+    /// The run does not wait, and fails with `.refused(.held)` or `.refused(.paused)`.
     case none
-    /// The run waits for this time, and then fails with `.refused(.held)`.
+    /// The run waits for this time, and then fails with `.refused(.held)` or `.refused(.paused)`.
     case upTo(Duration)
     /// The run waits until it is granted or skipped.
     case forever

@@ -19,7 +19,7 @@ extension LeaseClient {
     /// let result = try await client.runJob("jobs/report", oncePer: .day, at: "03:00", zone: "UTC") { lease in
     ///     try await makeReport(under: lease.token)
     /// }
-    /// if case .skipped(let run) = result { print("\(run.holder) has made the report of \(run.occurrence)") }
+    /// if case .skipped(let run) = result { print("the report of \(run.occurrence) is already made") }
     /// ```
     /// - Parameters:
     ///   - name: 1 to 255 bytes of UTF-8 without control characters.
@@ -33,7 +33,7 @@ extension LeaseClient {
     ///   - force: Whether to run the body whatever has happened before, for a run by hand. It still waits for the
     ///     lease. It neither completes the occurrence nor counts as an attempt.
     ///   - ttl: How long the lease lasts after its last renewal.
-    ///   - wait: How long to wait while another client holds the lease.
+    ///   - wait: How long to wait while another client holds the lease, or while it is paused.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens at a loss, besides the cancellation of the body.
@@ -61,7 +61,7 @@ extension LeaseClient {
 
     /// Runs a body once for an occurrence that you name, such as `2026-Q4`, on one of several clients.
     ///
-    /// The occurrence has 1 to 64 bytes without control characters. The cluster remembers the last eight that have
+    /// The occurrence has 1 to 64 bytes without control characters. The cluster remembers the last 408 that have
     /// succeeded. The default wait is one day. Everything else is as in
     /// ``runJob(_:oncePer:at:zone:maxAttempts:force:ttl:wait:grace:progressTimeout:onLoss:timeout:_:)``.
     @discardableResult

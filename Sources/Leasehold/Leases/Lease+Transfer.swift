@@ -20,8 +20,8 @@ extension Lease {
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Returns: The token of the new holder.
     /// - Throws: `.refused(.notWaiting)` if the claim is not in the queue, and `.refused(.transferBlocked)` if its
-    ///   capacity does not allow the other holders, or an earlier waiter has a smaller capacity. ``LeaseLostError`` if the
-    ///   lease is lost before the transfer has taken effect.
+    ///   capacity does not allow the other holders, or an earlier waiter has a smaller capacity.
+    ///   `.refused(.paused)` during a pause. ``LeaseLostError`` if the lease is lost before the transfer has taken effect.
     @discardableResult
     public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws -> Token {
         let successor = LeaseholdBase.ClaimID(claim.rawValue)

@@ -6,9 +6,9 @@ internal import LeaseholdBase
 /// A wait also covers outages and full quotas. If one lasts until the wait ends, the call fails with its error.
 /// A short wait shortens the timeout of its requests, but not below one second or a tenth of that timeout.
 @nonexhaustive public enum LeaseWait: Hashable, Sendable {
-    /// The acquire does not wait, and fails with `.refused(.held)`.
+    /// The acquire does not wait, and fails with `.refused(.held)` or `.refused(.paused)`.
     case none
-    /// The acquire waits for this time, and then fails with `.refused(.held)`.
+    /// The acquire waits for this time, and then fails with `.refused(.held)` or `.refused(.paused)`.
     case upTo(Duration)
     /// The acquire waits until it is granted.
     ///

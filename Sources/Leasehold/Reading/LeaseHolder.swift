@@ -3,6 +3,9 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 
 /// A holder of a lease, as the cluster reported it.
+///
+/// ``grantedAt``, ``duration``, ``identity``, ``occurrence`` and ``revocation`` are nil in ``HolderChanges`` and
+/// ``LeaseObservation``, and if a node of version 0.1.0 has answered.
 public struct LeaseHolder: Hashable, Sendable {
     /// The label that the holder has chosen (``LeaseClient/Configuration/holder``).
     public let label: String
@@ -20,6 +23,16 @@ public struct LeaseHolder: Hashable, Sendable {
     /// How many holders the claim allows, including itself: 1 for a writer, ``Lease/shared`` for a reader. Nil in
     /// ``HolderChanges`` and ``LeaseObservation``.
     public let capacity: Int?
+    /// When the lease was granted.
+    public let grantedAt: WallClockTime?
+    /// How long the lease has been held.
+    public let duration: Duration?
+    /// The verified identity of the holder, such as `client/worker`. Nil without TLS.
+    public let identity: String?
+    /// The occurrence, if the holder runs a job.
+    public let occurrence: String?
+    /// Set if an administrator has revoked the lease, and the holder has not released it yet.
+    public let revocation: LeaseRevocation?
 
     /// The value as a string, if it is valid UTF-8.
     public var valueString: String? { String(validating: value, as: UTF8.self) }
@@ -32,6 +45,11 @@ public struct LeaseHolder: Hashable, Sendable {
         ttl = Duration(holder.ttl)
         remaining = Duration(holder.remaining)
         capacity = Int(holder.capacity)
+        grantedAt = holder.details.map { WallClockTime($0.grantedAt) }
+        duration = holder.details.map { Duration($0.duration) }
+        identity = holder.details?.identity.nonEmpty
+        occurrence = holder.details?.occurrence.nonEmpty
+        revocation = holder.details?.revocation.map(LeaseRevocation.init)
     }
 
     init(_ holder: ObservedHolders.Holder) {
@@ -40,5 +58,6 @@ public struct LeaseHolder: Hashable, Sendable {
         claimID = Lease.ClaimID(holder.claim)
         value = holder.value
         (ttl, remaining, capacity) = (nil, nil, nil)
+        (grantedAt, duration, identity, occurrence, revocation) = (nil, nil, nil, nil, nil)
     }
 }

@@ -18,3 +18,8 @@ public struct LeasePause: Hashable, Sendable {
 
     init(_ pause: Pause) { core = pause }
 }
+
+extension [LeasePause] {
+    /// Selects the pauses of a response that apply to one lease.
+    init(_ pauses: [Pause], covering name: String) { self = pauses.filter { $0.covers(name) }.map(LeasePause.init) }
+}

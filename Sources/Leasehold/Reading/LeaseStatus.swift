@@ -51,13 +51,15 @@ public struct LeaseStatus: Hashable, Sendable {
     /// The version of the lease's record, or nil if it has none.
     /// ``LeaseClient/getRecord(_:consistency:timeout:)`` reads the content.
     public let recordVersion: UInt64?
+    /// The pauses that keep the lease from being granted.
+    public let pauses: [LeasePause]
     /// The state that the read has seen.
     public let readPoint: ReadPoint
 
     /// Whether anybody holds the lease.
     public var isHeld: Bool { !holders.isEmpty }
 
-    init(_ view: LeaseView, _ readPoint: ReadPoint) {
+    init(_ view: LeaseView, _ readPoint: ReadPoint, pauses: [Pause]) {
         name = view.name
         capacity = Int(view.capacity)
         holderCount = Int(view.holderCount)
@@ -67,6 +69,7 @@ public struct LeaseStatus: Hashable, Sendable {
         lockDelays = view.lockDelays.map {
             LockDelay(claimID: Lease.ClaimID($0.claimID), label: $0.label, remaining: Duration($0.remaining))
         }
+        self.pauses = [LeasePause](pauses, covering: view.name)
         self.readPoint = readPoint
     }
 }
@@ -82,7 +85,7 @@ public struct LeasePage: Hashable, Sendable {
 
     init(_ answer: LeasePageResponse) {
         let readPoint = ReadPoint(answer.metadata)
-        leases = answer.page.leases.map { LeaseStatus($0, readPoint) }
+        leases = answer.page.leases.map { LeaseStatus($0, readPoint, pauses: answer.pauses) }
         hasMore = answer.page.hasMore
         self.readPoint = readPoint
     }

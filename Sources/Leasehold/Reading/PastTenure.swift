@@ -5,6 +5,14 @@ internal import LeaseholdWire
 
 /// A tenure that has ended: who held a lease, when, and why it ended.
 public struct PastTenure: Hashable, Sendable {
+    /// How the work under a lease has ended.
+    @nonexhaustive public enum WorkResult: Hashable, Sendable {
+        /// The run of a job has succeeded.
+        case succeeded
+        /// The run of a job has ended without a success, or the holder has reported a failure.
+        case failed
+    }
+
     /// The holder's label.
     public let holder: String
     /// The verified identity of the holder, such as `client/worker`. Empty without TLS.
@@ -26,6 +34,14 @@ public struct PastTenure: Hashable, Sendable {
     public let timeWithoutLeader: Duration
     /// Why the tenure ended.
     public let reason: TenureEndReason
+    /// The occurrence, if the tenure was the run of a job.
+    public let occurrence: String?
+    /// Whether the work has succeeded or failed. Nil if the cluster does not know that.
+    public let result: WorkResult?
+    /// Why the work has failed, as its holder has reported: for example the type of an error, or `exit status 3`.
+    public let failureReason: String?
+    /// Set if an administrator revoked the lease, however the tenure has ended afterwards.
+    public let revocation: LeaseRevocation?
 
     init(_ tenure: TenureView) {
         holder = tenure.holder
@@ -37,7 +53,17 @@ public struct PastTenure: Hashable, Sendable {
         timeWithoutLeader = Duration(tenure.timeWithoutLeader)
         grantedAt = WallClockTime(tenure.grantedAt)
         endedAt = WallClockTime(tenure.endedAt)
-        reason = TenureEndReason(LossReason(tenure.reason, tenure.note))
+        let note = tenure.reason == .revoked ? tenure.revocation : tenure.note
+        reason = TenureEndReason(LossReason(tenure.reason, note))
+        occurrence = tenure.details.occurrence.nonEmpty
+        result =
+            switch tenure.result {
+            case .succeeded: .succeeded
+            case .failed: .failed
+            case nil: nil
+            }
+        failureReason = tenure.details.failureReason.nonEmpty
+        revocation = tenure.revocation.map(LeaseRevocation.init)
     }
 }
 
@@ -72,12 +98,15 @@ public struct LeaseWaiter: Hashable, Sendable {
     public let remaining: Duration
     /// How many holders the claim allows, including itself: 1 for a writer, ``Lease/shared`` for a reader.
     public let capacity: Int
+    /// How long the claim has waited. Nil if it was queued while the cluster was at level 1.
+    public let waited: Duration?
 
     init(_ waiter: QueueView.Waiter) {
         label = waiter.label
         claimID = Lease.ClaimID(waiter.claimID)
         remaining = Duration(waiter.remaining)
         capacity = Int(waiter.capacity)
+        waited = waiter.waited.map { Duration($0) }
     }
 }
 

@@ -5,7 +5,7 @@ internal import LeaseholdWire
 
 /// Work that runs once for each occurrence, with its last success and its last failure.
 ///
-/// The cluster knows a job from the end of its first run, until ``LeaseAdministrator/forgetJob(_:timeout:)``.
+/// The cluster knows a job from the start of its first run, until ``LeaseAdministrator/forgetJob(_:timeout:)``.
 public struct ScheduledJob: Hashable, Sendable {
     /// One run of a job.
     public struct Run: Hashable, Sendable {
@@ -23,6 +23,10 @@ public struct ScheduledJob: Hashable, Sendable {
         public let reason: TenureEndReason
         /// Whether the run was forced, and so did not count for its occurrence.
         public let isForced: Bool
+        /// Why the run has failed, as its holder has reported: for example the type of an error, or `exit status 3`.
+        public let failureReason: String?
+        /// Set if an administrator revoked the lease of the run.
+        public let revocation: LeaseRevocation?
 
         init(_ run: JobRun) {
             occurrence = run.tenure.occurrence
@@ -30,8 +34,44 @@ public struct ScheduledJob: Hashable, Sendable {
             token = Lease.Token(run.tenure.token)
             grantedAt = WallClockTime(run.tenure.startedAt)
             endedAt = WallClockTime(run.tenure.endedAt)
-            reason = TenureEndReason(LossReason(run.reason, nil))
+            reason = TenureEndReason(LossReason(run.reason, run.details.revocation))
             isForced = run.isForced
+            failureReason = run.details.failureReason.nonEmpty
+            revocation = run.details.revocation.map(LeaseRevocation.init)
+        }
+    }
+
+    /// A run that holds the lease of its job now.
+    public struct ActiveRun: Hashable, Sendable {
+        /// The occurrence for which it runs.
+        public let occurrence: String
+        /// The label of the client that runs the job.
+        public let holder: String
+        /// The verified identity of that client. Nil without TLS.
+        public let identity: String?
+        /// The fencing token of the run.
+        public let token: Lease.Token
+        /// Identifies the claim, for administrators.
+        public let claimID: Lease.ClaimID
+        /// When the lease was granted.
+        public let grantedAt: WallClockTime
+        /// How long the lease has been held.
+        public let duration: Duration
+        /// Whether the run is forced, and so does not count for its occurrence.
+        public let isForced: Bool
+        /// Set if an administrator has revoked the lease, and the run has not released it yet.
+        public let revocation: LeaseRevocation?
+
+        init(_ run: RunningJob) {
+            occurrence = run.details.occurrence
+            holder = run.holder
+            identity = run.details.identity.nonEmpty
+            token = Lease.Token(run.token)
+            claimID = Lease.ClaimID(run.claimID)
+            grantedAt = WallClockTime(run.details.grantedAt)
+            duration = Duration(run.details.duration)
+            isForced = run.isForced
+            revocation = run.details.revocation.map(LeaseRevocation.init)
         }
     }
 
@@ -43,18 +83,30 @@ public struct ScheduledJob: Hashable, Sendable {
     public let lastSuccess: Run?
     /// The last run that failed or lost its lease. It stays after a later success.
     public let lastFailure: Run?
-    /// Whether the last run has failed.
+    /// The run that is in progress.
+    public let running: ActiveRun?
+    /// Whether a failure is not repaired yet. A periodic job fails until the failed occurrence, a later scheduled run or
+    /// a forced run has succeeded. A job without a period is judged by its last run.
     public let isFailing: Bool
+    /// The failed occurrences that keep the job failing, oldest first.
+    public let unrepaired: [String]
     /// Whether a period and a quarter have passed since the last success. Without a success, the time counts from the
     /// first failure.
     public let isOverdue: Bool
-    /// The last eight occurrences that have succeeded, newest first. Their runs are skipped.
+    /// Up to eight occurrences that have succeeded, newest first. Their runs are skipped, as are those of 400 older
+    /// occurrences that the cluster remembers only as hashes.
     public let done: [String]
+    /// The pauses that keep the job from starting.
+    public let pauses: [LeasePause]
 
-    init(_ job: JobView) {
+    init(_ job: JobView, pauses: [Pause]) {
         (name, period, done) = (job.name, job.period == .zero ? nil : Duration(job.period), job.done)
         (lastSuccess, lastFailure) = (job.lastSuccess.map(Run.init), job.lastFailure.map(Run.init))
         (isFailing, isOverdue) = (job.isFailing, job.isOverdue)
+        running = job.running.map(ActiveRun.init)
+        // A node of version 0.1.0 judges a job by its last run.
+        unrepaired = job.unrepaired ?? (job.isFailing ? [job.lastFailure?.tenure.occurrence].compactMap(\.self) : [])
+        self.pauses = [LeasePause](pauses, covering: job.name)
     }
 }
 
@@ -80,14 +132,15 @@ extension LeaseClient {
     public func jobs(
         prefix: String = "", after: String = "", limit: Int = 1_000, timeout: Duration? = nil
     ) async throws -> JobPage {
-        let request = CoreRequest<JobViewPage>(.jobs) { core, timeout, now throws(SubmissionError) in
+        let request = CoreRequest<JobsResponse>(.jobs) { core, timeout, now throws(SubmissionError) in
             try core.listJobs(
                 prefix: prefix, after: after, limit: min(max(limit, 1), 1_000), timeout: timeout, now: now)
         } answer: {
-            if case .jobs(let response) = $0 { response.page } else { nil }
+            if case .jobs(let response) = $0 { response } else { nil }
         }
-        let page = try await thread.call(request, timeout: timeout)
-        return JobPage(jobs: page.jobs.map(ScheduledJob.init), hasMore: page.hasMore)
+        let response = try await thread.call(request, timeout: timeout)
+        let jobs = response.page.jobs.map { ScheduledJob($0, pauses: response.pauses) }
+        return JobPage(jobs: jobs, hasMore: response.page.hasMore)
     }
 }
 

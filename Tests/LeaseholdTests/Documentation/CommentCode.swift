@@ -63,7 +63,7 @@ enum CommentCode {
         let result = try await client.runJob("jobs/report", oncePer: .day, at: "03:00", zone: "UTC") { lease in
             try await makeReport(under: lease.token)
         }
-        if case .skipped(let run) = result { print("\(run.holder) has made the report of \(run.occurrence)") }
+        if case .skipped(let run) = result { print("the report of \(run.occurrence) is already made") }
     }
 
     static func serving(client: LeaseClient, server: Server) async throws {

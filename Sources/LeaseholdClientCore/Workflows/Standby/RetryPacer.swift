@@ -37,4 +37,8 @@ package struct RetryPacer: Sendable {
         failures += 1
         return minimum + backoff.delay(afterFailures: failures, &random)
     }
+
+    /// Returns the delay after an acquire that a pause has refused. It does not grow, so that the client continues soon
+    /// after a pause of any length.
+    package mutating func nextDelayDuringPause() -> Nanoseconds { random.duration(in: .seconds(1)...(.seconds(2))) }
 }

@@ -118,14 +118,14 @@ extension TenureRegistry {
     private static func submitRelease(
         of tenure: Tenure, timeout: Nanoseconds?, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let (hasSucceeded, heldUntil) = tenure.withValidity { validity, _ in
-            (validity.recordsSuccess, validity.heldUntil)
+        let (hasSucceeded, failureReason, heldUntil) = tenure.withValidity { validity, _ in
+            (validity.recordsSuccess, validity.failureReason, validity.heldUntil)
         }
         var timeout = timeout ?? core.configuration.requestTimeout
         if hasSucceeded { timeout = FinalWrite.timeout(atLeast: timeout, heldUntil: heldUntil, now: now) }
-        if let request = try core.release(tenure.lease, hasSucceeded: hasSucceeded, timeout: timeout, now: now) {
-            return request
-        }
+        let request = try core.release(
+            tenure.lease, hasSucceeded: hasSucceeded, failureReason: failureReason, timeout: timeout, now: now)
+        if let request { return request }
         // The core has lost the lease, but the cluster may still count the claim as held, so release the claim by its
         // ID. Do that only in the cluster that granted it. Another cluster would not know the claim, or would use its
         // ID for a different claim.
@@ -133,7 +133,8 @@ extension TenureRegistry {
             throw .invalid(.ended(.restored))
         }
         let claim = ClaimReference(id: tenure.details.claim, name: tenure.details.name)
-        return try core.release(claim, hasSucceeded: hasSucceeded, timeout: timeout, now: now)
+        return try core.release(
+            claim, hasSucceeded: hasSucceeded, failureReason: failureReason, timeout: timeout, now: now)
     }
 
     private func slot(of request: RequestHandle) -> Int? {

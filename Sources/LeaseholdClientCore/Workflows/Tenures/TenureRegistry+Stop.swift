@@ -15,7 +15,10 @@ extension TenureRegistry {
         lateReleases = []
         unawaitedLeases = all.filter { !$0.isAwaited }.map { $0.lease }
         return all.filter { $0.isAwaited }.map { tenure in
-            let action = tenure.withValidity { validity, now in validity.stop(now: now) }
+            let action = tenure.withValidity { validity, now in
+                if validity.stopRequestedAt == nil { validity.isStoppedByClose = true }
+                return validity.stop(now: now)
+            }
             updateWorkDeadline(of: tenure, &core, now: now)
             return (tenure, action)
         }

@@ -33,6 +33,10 @@ package struct TenureValidity: Hashable, Sendable {
     package internal(set) var isWorking = false
     /// Whether the release also records that the work has succeeded. This applies only to the run of a job.
     package var recordsSuccess = false
+    /// Why the work has failed, for the release. Empty if it has not.
+    package internal(set) var failureReason = ""
+    /// Whether the first request to stop the work came from the client, because it closes.
+    var isStoppedByClose = false
     /// Whether the program has no reference to the lease any more, and did not release it.
     package var isDropped = false
     /// Whether an orderly stop leaves the work uninterrupted until its grace ends.
@@ -53,7 +57,7 @@ package struct TenureValidity: Hashable, Sendable {
     /// The claim that the lease is being transferred to. Meanwhile the lease is not held.
     private var successor: ClaimID?
     /// Whether ``status(now:)`` has ever found the tenure expired. If so, the tenure stays expired.
-    private var wasSeenExpired = false
+    private(set) var wasSeenExpired = false
     private(set) var checkedAt: MonotonicTime
     /// When the client was last asked to renew the lease for longer.
     private var reportedAt: MonotonicTime

@@ -78,6 +78,14 @@ func emitFailure(_ error: any Error, of id: Int) {
     }
     keys["class"] = (error as? LeaseholdError)?.errorClass.rawValue
     if case LeaseholdError.refused(.held(let holder, _, _)) = error { keys["holder"] = holder }
+    if case LeaseholdError.refused(.paused(let pause)) = error {
+        keys["by"] = pause.by
+        keys["note"] = pause.note
+    }
+    if case .revoked(let by, let note)? = (error as? LeaseLostError)?.reason {
+        keys["by"] = by
+        keys["note"] = note
+    }
     emit("done", ["id": id, "error": keys])
 }
 

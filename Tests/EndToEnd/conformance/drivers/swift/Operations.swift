@@ -41,6 +41,17 @@ extension Command {
         holders.map { ["token": "\($0.token)", "value": $0.valueString ?? ""] }
     }
 
+    private func describeInFull(_ holder: LeaseHolder) -> [String: Any] {
+        let keys: [String: Any?] = [
+            "token": "\(holder.token)", "value": holder.valueString ?? "", "identity": holder.identity,
+            "occurrence": holder.occurrence,
+            "granted_at_ms": holder.grantedAt.map { Int($0.durationSince1970.attoseconds / 1_000_000_000_000_000) },
+            "duration_ms": holder.duration.map { Int($0 / .milliseconds(1)) },
+            "revocation": holder.revocation.map { ["by": $0.by, "note": $0.note] },
+        ]
+        return keys.mapValues { $0 ?? NSNull() }
+    }
+
     private func perform(with client: LeaseClient) async throws -> [String: Any] {
         let (name, prefix) = (name ?? "", prefix ?? "")
         let (value, content) = ((value ?? "").utf8, (content ?? "").utf8)
@@ -106,7 +117,8 @@ extension Command {
             }
         case "get":
             let lease = try await client.get(name)
-            return ["holders": describe(lease.holders), "waiter_count": lease.waiterCount]
+            let pauses = lease.pauses.map { ["prefix": $0.prefix, "by": $0.by, "note": $0.note] }
+            return ["holders": lease.holders.map(describeInFull), "waiter_count": lease.waiterCount, "pauses": pauses]
         case "list":
             var names: [String] = []
             while true {

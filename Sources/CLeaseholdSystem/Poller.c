@@ -172,5 +172,32 @@ const int32_t leasehold_signal_terminal_stop = SIGTSTP;
 const int32_t leasehold_signal_terminal_input = SIGTTIN;
 const int32_t leasehold_signal_terminal_output = SIGTTOU;
 
+// Only glibc has sigabbrev_np, and the texts of strsignal differ between systems.
+const char *leasehold_signal_name(int32_t number) {
+    switch (number) {
+    case SIGABRT: return "SIGABRT";
+    case SIGALRM: return "SIGALRM";
+    case SIGBUS: return "SIGBUS";
+    case SIGFPE: return "SIGFPE";
+    case SIGHUP: return "SIGHUP";
+    case SIGILL: return "SIGILL";
+    case SIGINT: return "SIGINT";
+    case SIGKILL: return "SIGKILL";
+    case SIGPIPE: return "SIGPIPE";
+    case SIGPROF: return "SIGPROF";
+    case SIGQUIT: return "SIGQUIT";
+    case SIGSEGV: return "SIGSEGV";
+    case SIGSYS: return "SIGSYS";
+    case SIGTERM: return "SIGTERM";
+    case SIGTRAP: return "SIGTRAP";
+    case SIGUSR1: return "SIGUSR1";
+    case SIGUSR2: return "SIGUSR2";
+    case SIGVTALRM: return "SIGVTALRM";
+    case SIGXCPU: return "SIGXCPU";
+    case SIGXFSZ: return "SIGXFSZ";
+    default: return NULL;
+    }
+}
+
 void leasehold_ignore_broken_pipes(void) { signal(SIGPIPE, SIG_IGN); }
 int32_t leasehold_raise(int32_t number) { return raise(number) == 0 ? 0 : -errno; }

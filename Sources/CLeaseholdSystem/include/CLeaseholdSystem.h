@@ -149,6 +149,9 @@ extern const int32_t leasehold_signal_terminal_stop;
 extern const int32_t leasehold_signal_terminal_input;
 extern const int32_t leasehold_signal_terminal_output;
 
+/// Returns the name of a signal that can end a process, such as "SIGKILL". Null for any other number.
+const char *leasehold_signal_name(int32_t number);
+
 // Blocks the signals for this thread and the threads that it starts, and delivers them through the returned descriptor.
 // The portable backend installs handlers for the process instead.
 int32_t leasehold_signals_create(const int32_t *signals, int32_t count);

@@ -76,6 +76,12 @@ extension ClientCore {
         return claim.flatMap(leases.index).map { leases[$0].claim.id }
     }
 
+    /// Returns the name of the lease in whose queue an acquire waits.
+    package func queuedName(of request: RequestHandle) -> String? {
+        let claim = requests.index(of: request).flatMap { requests[$0].acquire?.queuedClaim }
+        return claim.flatMap(leases.index).map { leases[$0].claim.name }
+    }
+
     /// Whether the cluster had queued a managed acquire that has failed in this turn.
     package func wasQueued(_ request: RequestHandle) -> Bool { context.failedWaiters.contains(request) }
 

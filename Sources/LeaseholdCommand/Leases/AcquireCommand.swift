@@ -29,7 +29,7 @@ extension Subcommand {
             Waiting clients get the lease in the order of their requests, and keep their position during failovers. Time
             in the queue does not count for --timeout. On a terminal, the command shows the queue position and the claim
             ID, to which the holder can transfer the lease. With --wait, the command also keeps trying during an outage,
-            or while a quota is used up.
+            while a quota is used up, or during leasehold pause.
 
             With --capacity 5, up to five clients hold the lease at once. With --shared, any number of readers do, but
             never beside a writer. If clients give different capacities, the smallest one among the holders applies.

@@ -87,7 +87,8 @@ struct Guardian: ~Copyable {
 
     /// Runs the command, and reports its end. If the runner dies before it has released the leases, releases them.
     mutating func run() throws(SystemError) {
-        report(try runCommand())
+        let end = try runCommand()
+        report(end)
         // A runner of partitions reads its channels only after this signal.
         if hasRunner { CurrentProcess.send(.child, to: CurrentProcess.parentID) }
         try timer.set(.never)
@@ -97,7 +98,7 @@ struct Guardian: ~Copyable {
             while try signals.next() != nil {}
             receiveMessages()
         }
-        if !state.isDismissed { releaseClaims() }
+        if !state.isDismissed { releaseClaims(after: end) }
     }
 
     /// Runs the command until it ends, and ends all processes that it leaves behind.
@@ -342,11 +343,14 @@ struct Guardian: ~Copyable {
 
     /// Releases the leases. The runner was killed and the command has ended, so nobody needs to wait for the deadline
     /// (trap 63).
-    private borrowing func releaseClaims() {
+    private borrowing func releaseClaims(after end: GuardianMessage) {
         let list = plan.environment.first { $0.name == "LEASEHOLD_ENDPOINTS" }?.value ?? ""
         guard let endpoints = try? parseEndpoints(list), var session = try? ClientSession(endpoints, .seconds(5))
         else { return }
-        _ = session.release(plan.claims, timeout: session.remaining)
+        let reason = RunFailure(withoutRunner: end, of: plan.kind).reason
+        // The worker's registration precedes the claim of a partition, and no command runs under it.
+        let claims = plan.claims.map { ($0, plan.kind != .partition || $0 == plan.claims.last ? reason : "") }
+        _ = session.release(claims, timeout: session.remaining)
     }
 
     /// Runs this process as a guardian if its arguments say so. Returns the exit status, or nil for any other process.

@@ -38,6 +38,11 @@ struct GuardianPlan {
     /// Whether the command is the run of a scheduled job.
     var isJob: Bool { environment.contains { $0.name == "LEASE_OCCURRENCE" } }
 
+    var kind: RunFailure.Kind {
+        if isJob { return .job }
+        return environment.contains { $0.name == "LEASE_PARTITION" } ? .partition : .plain
+    }
+
     /// Writes the plan to a new file.
     func write() throws(SystemError) -> File {
         let file = try File.anonymous()

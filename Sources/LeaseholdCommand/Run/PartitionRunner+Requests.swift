@@ -55,14 +55,16 @@ extension PartitionRunner {
     }
 
     /// Releases a lease under which nothing runs.
-    mutating func release(_ role: GroupLeaseName.Role, _ grant: Runner.Grant, saving write: RecordWrite? = nil) {
+    mutating func release(
+        _ role: GroupLeaseName.Role, _ grant: Runner.Grant, saving write: RecordWrite? = nil, failure: RunFailure? = nil
+    ) {
         session.resetDeadline()
         if let write { return save(write, role, grant) }
         let isHeld = session.loop.cores[session.coreIndex].lease(grant.handle) != nil
         let timeout = min(
             isHeld ? grant.lease.ttl : Runner.shortReleaseTimeout, session.remaining)
         submit(.release(role, name: grant.lease.name, isHeld: isHeld)) { (core, now) throws(SubmissionError) in
-            try core.release(grant.lease.reference, timeout: timeout, now: now)
+            try core.release(grant.lease.reference, failureReason: failure.reason, timeout: timeout, now: now)
         }
     }
 
@@ -184,7 +186,7 @@ extension PartitionRunner {
         case .update: worker.handleUpdateEnd(isDone: false, now: SystemClocks.monotonic)
         case .save(let role, let grant):
             if let error { handleFailedSave(of: grant.lease, error) }
-            release(role, grant)
+            release(role, grant, failure: .recordNotSaved)
         case .release(let role, let name, let isHeld):
             if isHeld { Self.warn("\(name) could not be released; it becomes free when its TTL has passed") }
             handleClaimEnd(role)

@@ -33,6 +33,8 @@ struct PartitionRunner: ~Copyable {
     var exitDeadline = MonotonicTime.never
     /// The first error that has stopped the worker.
     private var failure: CommandError?
+    /// The signal that has stopped the worker. A supervisor may have sent it to the commands too.
+    private var terminationSignal: Signal?
     private var nextRetryWarning = MonotonicTime.zero
 
     /// Many requests fail together during an outage, and one warning is enough.
@@ -130,6 +132,7 @@ struct PartitionRunner: ~Copyable {
             case .user1, .user2: commands.forward(signal)
             case .hangUp where !hadTerminal: commands.forward(signal)
             default:
+                terminationSignal = signal
                 worker.stop()
                 for request in finalWrites.keys { finalWrites[request]?.stop(now: SystemClocks.monotonic) }
             }
@@ -163,13 +166,20 @@ struct PartitionRunner: ~Copyable {
         case .leaseLost(let reason): Self.warn(Runner.lost(lease, reason, command.state).message)
         case .executionFailed(let code): fail(plan.executionError(Errno(rawValue: code)))
         }
+        var runFailure = command.state.outcome.flatMap {
+            RunFailure(
+                $0, of: .partition, signal: terminationSignal?.number, hasLostGuardian: command.state.hasLostGuardian)
+        }
         var write: RecordWrite?
         do throws(CommandError) {
             if command.state.outcome?.savesRecord == true {
                 write = try command.recordFile?.change(of: lease.name, claim: .release(lease.claim))
             }
-        } catch { handleFailedSave(of: lease, error) }
-        release(.partition(command.partition), command.grant, saving: write)
+        } catch {
+            handleFailedSave(of: lease, error)
+            runFailure = .recordNotSaved
+        }
+        release(.partition(command.partition), command.grant, saving: write, failure: runFailure)
     }
 
     // MARK: Failures

@@ -12,7 +12,7 @@ extension Subcommand {
         flags: [
             .value("ttl", "TIME", "how long the lease lives without renewal (default 15s)"),
             .value(
-                "wait", "TIME", "how long to wait if the lease is held, or forever (default 0s)",
+                "wait", "TIME", "how long to wait if the lease is held or paused, or forever (default 0s)",
                 choices: ["forever"]),
             .boolean("quiet", "print nothing if another client holds the lease; the exit status stays the same"),
             .value("held-exit", "N", "the exit status if the lease is held or the budget is exhausted (default 75)"),
@@ -50,6 +50,10 @@ extension Subcommand {
             most 500ms) before the lease can be granted to another client. The same happens if leasehold run itself is
             stopped, and if the command is suspended with Ctrl-Z. If leasehold run is killed, the command is killed at
             once. On Linux, the command's process group also ends if its guardian process is killed or stopped too.
+
+            If the work has failed, leasehold history shows why: the exit status, the signal, or why the command was
+            stopped. The command's arguments and output are never sent to the cluster. Except for a job, a command that
+            obeys TERM or INT has not failed.
 
             Several leases are acquired in the byte order of their names, so that runs cannot deadlock each other.
             --wait covers all of them, and the loss of any lease ends the command. The command also gets LEASE_COUNT,
@@ -91,7 +95,8 @@ extension Subcommand {
             Exit 75 if the lease was not granted or the budget is exhausted, 79 if the lease was lost while the command
             ran, 124 after --max-hold or if a job has waited one PERIOD for its processes, 126 if the command cannot be
             executed, and 127 if it was not found. An interrupted job ends by its signal even if its command exits
-            with 0.
+            with 0. A wait continues through leasehold pause. If the lease is still paused when the wait ends, the run
+            fails with paused (exit 75), even with --quiet or --held-exit.
 
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
             that runs as another user, or that a service started for the command. So write sudo leasehold run, and never
@@ -121,9 +126,7 @@ extension Subcommand {
                 if arguments.output.format != .table {
                     try arguments.output.write(completionReport(completion, of: name)) { "" }
                 } else if StandardStream.error.isTerminal, !arguments.has("quiet") {
-                    StandardStream.error.write(
-                        "leasehold: not run: \(printable(completion.holder)) already completed \(printable(name)) for "
-                            + "\(printable(completion.occurrence)) at \(calendarTime(completion.endedAt)) UTC\n")
+                    StandardStream.error.write("leasehold: not run: \(printable(describe(completion, of: name)))\n")
                 }
             }
             switch status {
@@ -142,6 +145,13 @@ extension Subcommand {
             }
             return failure.exitStatus
         }
+    }
+
+    private static func describe(_ completion: Completion, of name: String) -> String {
+        let work = "\(name) for \(completion.occurrence)"
+        // The cluster remembers neither the holder nor the time of an older success.
+        guard !completion.holder.isEmpty else { return "an earlier run already completed \(work)" }
+        return "\(completion.holder) already completed \(work) at \(calendarTime(completion.endedAt)) UTC"
     }
 
     /// The JSON result if the work was already done.

@@ -60,7 +60,8 @@ extension Runner {
             } catch {
                 // Nobody reads signals during the release, and each of them would end every wait.
                 session.loop.stopWatching(signals)
-                releaseAll()
+                // The cluster counts a granted job as a run, even if its command never starts.
+                releaseAll(failure: plan.acquire.job == nil ? nil : .notStarted)
                 switch error {
                 case .failed(let failure): throw failure
                 case .signal(let signal):
@@ -171,6 +172,8 @@ extension Runner {
             request = try submit(&session.loop.cores[coreIndex], timeout, SystemClocks.monotonic)
         } catch { throw .failed(CommandError(error)) }
         session.loop.scheduleTurn(of: coreIndex)
+        var report = WaitReport(of: request)
+        defer { report.finish(&session) }
         while true {
             do throws(Interruption) { try turn(until: wait.line.nextUpdate) } catch {
                 // A lease may have been granted in this turn.
@@ -188,7 +191,7 @@ extension Runner {
             if grants.count == wait.nameCount - 1, session.loop.cores[coreIndex].queuedClaim(of: request) != nil {
                 wait.standby.recordAcceptance()
             }
-            wait.line.update { session.waitStatus(of: request) }
+            report.update(&wait.line, &session)
         }
     }
 

@@ -16,7 +16,8 @@ extension Runner {
     /// held, so it is released too, with a short timeout.
     /// - Parameter recordsSuccess: Also record that the command succeeded, for other clients that wait to run the same
     ///   work.
-    mutating func releaseAll(recordsSuccess: Bool = false) {
+    /// - Parameter failure: Why the work has failed, for the history.
+    mutating func releaseAll(recordsSuccess: Bool = false, failure: RunFailure?) {
         guard !grants.isEmpty else { return }
         defer { grants = [] }
         session.resetDeadline()
@@ -27,7 +28,7 @@ extension Runner {
         let answers =
             recordsSuccess
             ? performFinalWrite(claims.map { .complete($0) }, atLeast: timeout)
-            : session.release(claims, timeout: timeout)
+            : session.release(claims.map { ($0, failure.reason) }, timeout: timeout)
         let cause = session.loop.cores[session.coreIndex].lastFailure.map { " (\(printable("\($0)")))" } ?? ""
         for (index, answer) in answers.enumerated() {
             let lease = grants[index].lease
@@ -45,7 +46,7 @@ extension Runner {
     /// is nothing to save, the lease stays in ``grants``.
     /// - Throws: If the record may not have been saved, unless a signal has ended the wait. The lease is then released
     ///   without a success.
-    mutating func saveRecordAndRelease(recordsSuccess: Bool) throws(CommandError) {
+    mutating func saveRecordAndRelease(recordsSuccess: Bool, failure: RunFailure?) throws(CommandError) {
         let (lease, record) = (grants[0].lease, grants[0].record)
         let action: RecordWrite.ClaimAction = recordsSuccess ? .complete(lease.claim) : .release(lease.claim)
         do throws(CommandError) {
@@ -53,7 +54,7 @@ extension Runner {
             // Another holder may have written since the grant.
             if plan.acquire.capacity != 1 { write.version = record?.version ?? 0 }
             session.resetDeadline()
-            switch performFinalWrite([.writeRecord(write)], atLeast: session.remaining)[0] {
+            switch performFinalWrite([.writeRecord(write)], atLeast: session.remaining, failure: failure)[0] {
             case .done(.outcome(.recordWritten)): grants = []
             case .done(let answer): throw ClientSession.unexpectedAnswerError(answer)
             case .notDone(let reason): throw CommandError(reason)
@@ -64,7 +65,7 @@ extension Runner {
             Self.warn("the command has succeeded, but saving the record of \(printable(lease.name)) \(result)")
             // The process must end now, so the lease is left to expire.
             if signalDuringFinalWrite != nil { return grants = [] }
-            releaseAll()
+            releaseAll(failure: failure ?? .recordNotSaved)
             throw error
         }
     }
@@ -73,15 +74,21 @@ extension Runner {
     ///
     /// See ``FinalWrite``. A process that was already asked to stop keeps the usual timeout, because its supervisor will
     /// soon kill it.
-    private mutating func performFinalWrite(_ operations: [Command.Operation], atLeast usual: Nanoseconds)
-        -> [RequestResult]
-    {
+    private mutating func performFinalWrite(
+        _ operations: [Command.Operation], atLeast usual: Nanoseconds, failure: RunFailure? = nil
+    ) -> [RequestResult] {
         let now = SystemClocks.monotonic
         let coreIndex = session.coreIndex
         let heldUntil = grants.compactMap { session.loop.cores[coreIndex].lease($0.handle)?.heldUntil }.max() ?? now
         let timeout =
             terminationSignal == nil ? FinalWrite.timeout(atLeast: usual, heldUntil: heldUntil, now: now) : usual
-        let requests = operations.map { try? session.loop.cores[coreIndex].submit($0, timeout: timeout, now: now) }
+        let requests = operations.map { operation -> RequestHandle? in
+            guard case .writeRecord(let write) = operation else {
+                return try? session.loop.cores[coreIndex].submit(operation, timeout: timeout, now: now)
+            }
+            return try? session.loop.cores[coreIndex].writeRecord(
+                write, failureReason: failure.reason, timeout: timeout, now: now)
+        }
         session.loop.scheduleTurn(of: coreIndex)
         var results: [RequestResult?] = requests.map { $0 == nil ? .unknown : nil }
         var write = FinalWrite(now: now)

@@ -117,12 +117,17 @@ struct Runner: ~Copyable {
             // After a signal or a stop, the command may have left a checkpoint without finishing its work.
             let jobExitedWithZero = outcome == .ended(.exited(0)) && plan.acquire.job != nil
             let isDone = jobExitedWithZero && terminationSignal == nil
-            if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone) }
-            releaseAll(recordsSuccess: isDone)
+            let wasKilledAtTerminal = run.wasKilledAtTerminal(bySignal: Signal.interrupt.number)
+            let request = terminationSignal ?? (wasKilledAtTerminal ? .interrupt : nil)
+            let failure = RunFailure(
+                outcome, of: plan.acquire.job == nil ? .plain : .job, signal: request?.number,
+                hasLostGuardian: run.hasLostGuardian)
+            if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone, failure: failure) }
+            releaseAll(recordsSuccess: isDone, failure: failure)
             if let signalDuringFinalWrite { return .killed(signal: signalDuringFinalWrite.number) }
             if jobExitedWithZero, let terminationSignal { return .killed(signal: terminationSignal.number) }
             // Ctrl-C has reached only the command's process group. The shell of a surrounding script is in this one.
-            if run.wasKilledAtTerminal(bySignal: Signal.interrupt.number) { ProcessGroup.current.send(.interrupt) }
+            if wasKilledAtTerminal { ProcessGroup.current.send(.interrupt) }
             let status = try exitStatus(for: outcome, of: run, lease: lease)
             receiveLateSignals()
             return hasLateInterrupt ? .killed(signal: Signal.interrupt.number) : status
@@ -158,7 +163,7 @@ struct Runner: ~Copyable {
                 environment: plan.environment(order.indices.map { leases[$0] }, recordPath: recordFile?.path))
         } catch {
             session.loop.stopWatching(signals)
-            releaseAll()
+            releaseAll(failure: .notStarted)
             throw error
         }
     }

@@ -113,12 +113,16 @@ package struct ClientSession: ~Copyable {
         }
         loop.scheduleTurn(of: coreIndex)
         var waiting = StatusLine()
-        defer { waiting.clear() }
+        var report = WaitReport(of: request)
+        defer {
+            waiting.clear()
+            report.finish(&self)
+        }
         while true {
             do throws(SystemError) {
                 try loop.runTurn(until: min(SystemClocks.monotonic + Self.pollInterval, waiting.nextUpdate))
             } catch { throw CommandError(error) }
-            waiting.update { waitStatus(of: request) }
+            report.update(&waiting, &self)
             if let id = loop.cores[coreIndex].requestID(of: request) { lastRequestID = id }
             if loop.cores[coreIndex].queuedClaim(of: request) != nil { wasQueued = true }
 
@@ -151,11 +155,13 @@ package struct ClientSession: ~Copyable {
         return nil
     }
 
-    /// Releases claims at the same time, and returns the result for each.
-    mutating func release(_ claims: [ClaimReference], timeout: Nanoseconds) -> [RequestResult] {
+    /// Releases claims at the same time, and returns the result for each. An empty reason reports no failure.
+    mutating func release(_ claims: [(claim: ClaimReference, failureReason: String)], timeout: Nanoseconds)
+        -> [RequestResult]
+    {
         let now = SystemClocks.monotonic
         var requests = claims.map {
-            try? loop.cores[coreIndex].release($0, timeout: timeout, now: now)
+            try? loop.cores[coreIndex].release($0.claim, failureReason: $0.failureReason, timeout: timeout, now: now)
         }
         var results = claims.map { _ in RequestResult.unknown }
         loop.scheduleTurn(of: coreIndex)

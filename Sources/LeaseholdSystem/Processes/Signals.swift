@@ -44,6 +44,12 @@ package enum Signal: Hashable, Sendable {
         guard let signal = known.first(where: { $0.number == number }) else { return nil }
         self = signal
     }
+
+    /// The name of any signal that can end a process, such as `SIGSEGV`. One without a name is `signal 34`.
+    package static func name(ofNumber number: Int32) -> String {
+        guard let name = unsafe leasehold_signal_name(number) else { return "signal \(number)" }
+        return unsafe String(cString: name)
+    }
 }
 
 /// Receives signals as events of a loop instead of interruptions.

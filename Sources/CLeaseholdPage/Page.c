@@ -14,6 +14,6 @@ const size_t leasehold_page_size = sizeof page;
 // Tools/scripts/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "script-src 'sha256-RFJ1WaI265ZOI9PjY9SFf0GvAd/JjQnNpxMX99cHeDk='; "
-    "style-src 'sha256-Qz0FyK6/jA5cUvVZ5bNysdfz4w45VMYs031I+S2ZT+k='; "
+    "script-src 'sha256-evRfq6GNIIHCmgb03XNSm4Pc5FVajDguRtNFFlkSeYU='; "
+    "style-src 'sha256-e/q8o8NmRb9UbcaRQxfFfJGbekCmDiSq4aDRC7d/Pug='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

@@ -132,7 +132,7 @@ def test_nodes_show_their_addresses_versions_and_levels(cluster, node, page):
     version = wait_for(lambda: text(page, "#version"), 20, "the version")
     assert version in subprocess.check_output([cluster.binary, "--version"], text=True)
     for member in cluster.running:
-        for words in (member.client_address, f"version {version}", "feature level 1"):
+        for words in (member.client_address, f"version {version}", "feature level 2"):
             shows(page, f"#nodes li:nth-child({member.id})", words)
     upgraded = next(other for other in followers(cluster) if other is not node)
     upgraded.kill()
@@ -140,7 +140,7 @@ def test_nodes_show_their_addresses_versions_and_levels(cluster, node, page):
     cluster.binary = next_level_program(cluster.binary, cluster.directory)
     upgraded.start()
     shows(page, "#events", f"Node {upgraded.id} runs version {version} (test+next-level)")
-    shows(page, f"#nodes li:nth-child({upgraded.id})", "feature level 1, supports 2")
+    shows(page, f"#nodes li:nth-child({upgraded.id})", "feature level 2, supports 3")
 
 
 def test_scheduled_jobs_are_listed_with_failures_first(node, page):
@@ -154,6 +154,67 @@ def test_scheduled_jobs_are_listed_with_failures_first(node, page):
         shows(page, "#job-rows tr:first-child", words)
     page.locator("#job-rows button", has_text="cron/backup").click()
     shows(page, "#detail-body", "<b>host</b>")
+
+
+def test_details_show_since_when_a_lease_is_held_and_its_revocation_before_and_after_the_release(node, page):
+    caller = Caller(node.http_address)
+    claim = caller.post("acquire", name="cron/sync", ttl="1h", holder="first", occurrence="Q4")["claim"]
+    caller.post("acquire", 202, name="cron/sync", ttl="1h", holder="second", wait="forever", block=False)
+    row = page.locator(".row:visible", has_text="sync")
+    row.click()
+    wait_for(lambda: re.fullmatch(r"\d+ s", row.locator(".held").inner_text()), 20, "how long the lease is held")
+    wait_for(lambda: re.search(r"since .+ \(\d+ s\)\s+occurrence Q4", text(page, ".holding")), 20, "the time of the grant")
+    shows(page, ".past", "still held")
+    page.get_by_text("Revoke…").evaluate("button => { window.first = button; }")
+    wait_for(lambda: re.search(r"has waited ([6-9]|\d\d) s", text(page, "ol.queue")), 30, "a growing wait")
+    assert page.evaluate("window.first.isConnected"), "the passing time alone has replaced the button"
+    caller.post("revoke", name="cron/sync", by="ana", note="INC-12")
+    for place in (".holding", "#job-rows"):
+        shows(page, place, "revoked by ana: INC-12")
+    shows(page, "#rows", "revoked")
+    caller.post("release", name="cron/sync", claim=claim)
+    for words in ("first", "revoked, failed", "occurrence Q4", "revoked by ana: INC-12"):
+        shows(page, ".past li:last-child", words)
+    for words in ("second", "still held"):
+        shows(page, ".past li:first-child", words)
+    shows(page, "#job-rows td:nth-child(5)", "revoked by ana: INC-12")
+
+
+def test_job_shows_its_first_run_its_reason_and_the_occurrence_to_repair(node, page):
+    caller = Caller(node.http_address)
+
+    def fail(claim, reason):
+        release = {"name": "cron/report", "claim": claim}
+        caller.ask("POST", API + "release", release, Leasehold_Failure_Reason=reason)
+
+    claim = caller.post("acquire", name="cron/report", ttl="1h", holder="web-1", occurrence="today", period="1d")["claim"]
+    shows(page, "#job-count", "1 · 1 running")
+    shows(page, "#job-rows td:nth-child(6)", "for today · web-1")
+    fail(claim, "disk full")
+    shows(page, "#job-rows td:nth-child(5)", "disk full")
+    assert text(page, "#job-rows td:nth-child(2)") == "failing"
+    fail(caller.post("acquire", name="cron/report", occurrence="yesterday")["claim"], "no input")
+    shows(page, "#job-rows td:nth-child(2)", "to repair: today, yesterday")
+    page.locator("#job-rows button").click()
+    for words in ("released, failed", "occurrence today", "disk full"):
+        shows(page, ".past li:last-child", words)
+
+
+def test_pause_is_shown_for_the_cluster_its_leases_and_its_jobs_until_it_ends(node, page, line):
+    caller = Caller(node.http_address)
+    caller.post("release", name="jobs/a", claim=caller.post("acquire", name="jobs/a", occurrence="1")["claim"], succeeded=True)
+    page.locator(".row:visible", has_text="nightly").click()
+    line.value(None, "pause", "jobs/", "--note", "new database")
+    line.value(None, "pause", "other/", "--for", "2h")
+    for words in ("jobs/ is paused until it is resumed, by ", ": new database · since", "for another 1 h 59 min"):
+        shows(page, "#pauses", words)
+    shows(page, "#detail-body", ": new database")
+    shows(page, "#job-rows td:nth-child(2)", "paused")
+    wait_for(lambda: page.locator(".row:visible", has_text="nightly").locator(".paused").inner_text(), 20, "the mark")
+    assert "paused" not in page.locator(".row:visible", has_text="web").inner_text(), "a lease outside the prefix"
+    for prefix in ("jobs/", "other/"):
+        line.value(None, "resume", prefix)
+    wait_for(lambda: "paused" not in text(page, "body"), 20, "the end of the pauses")
 
 
 def test_partition_groups_show_owners_moves_and_partitions_without_an_owner(node, page):
@@ -367,6 +428,8 @@ def test_page_with_tls_needs_a_credential_and_forgets_it_at_a_reload(stage, brow
     admin.value(None, "acquire", "jobs/secure", "--ttl", "60s")
     shows(page, "#events", "jobs/secure")
     shows(page, "#rows", "secure")
+    page.locator(".row:visible", has_text="secure").click()
+    shows(page, "#detail-body", f"identity {admin.value(None, 'get', 'jobs/secure')['holders'][0]['identity']}")
     stored = page.evaluate("JSON.stringify([localStorage, sessionStorage, document.cookie, location.href])")
     assert secret not in stored, "the page has stored the credential"
     page.reload()
@@ -419,13 +482,33 @@ def test_stored_scripts_are_never_executed(cluster, browser):
     assert dialogs == [], "scripts that were executed"
 
 
+def test_occurrences_reasons_revocations_and_pauses_are_text(cluster, line, browser):
+    occurrence, reason, author, note, prefix, pause_note = (f"<img src={number}>" for number in range(6))
+    caller, page = Caller(cluster.nodes[1].http_address), new_page(browser, bypass_csp=True)
+    job = {"name": f"{prefix}/job"}
+    claim = caller.post("acquire", **job, occurrence=occurrence)["claim"]
+    caller.ask("POST", API + "release", job | {"claim": claim}, Leasehold_Failure_Reason=reason)
+    caller.post("acquire", **job, occurrence=occurrence, ttl="1h")
+    caller.post("revoke", **job, by=author, note=note)
+    line.value(None, "pause", prefix, "--note", pause_note)
+    page.goto(url(cluster.nodes[1]))
+    page.locator("#job-rows button").click()
+    of_runs, of_pause = (occurrence, reason, author, note), (prefix, pause_note)
+    for place, parts in (("#job-rows", of_runs), ("#pauses", of_pause), ("#detail-body", of_runs + of_pause)):
+        for part in parts:
+            shows(page, place, part)
+    assert page.locator("img").count() == 0, "elements made from stored text"
+
+
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 @pytest.mark.parametrize("width, height", [(1280, 800), (390, 844)], ids=["desktop", "phone"])
-def test_axe_finds_no_problem_of_accessibility(browser, client, node, width, height, scheme):
+def test_axe_finds_no_problem_of_accessibility(browser, client, node, line, width, height, scheme):
     from axe_playwright_python.sync_playwright import Axe
 
     caller = Caller(node.http_address)
     caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", occurrence="1")["claim"])
+    line.value(None, "revoke", HOSTILE[0], "--note", "stuck")
+    line.value(None, "pause", "jobs/", "--note", "maintenance")
     # The check adds a script of its own.
     page = new_page(browser, viewport={"width": width, "height": height}, color_scheme=scheme, bypass_csp=True)
     page.goto(url(node))

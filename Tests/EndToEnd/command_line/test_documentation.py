@@ -53,6 +53,11 @@ def test_quota_commands_write_the_documented_keys(line):
     check_documented(line, "quota set", "limited/", "unlimited")
 
 
+def test_pause_commands_write_the_documented_keys(line):
+    check_documented(line, "pause", "paused/")
+    check_documented(line, "resume", "paused/")
+
+
 def test_snapshot_commands_write_the_documented_keys(stage, line):
     check_documented(line, "backup save", f"{stage.directory}/documented.backup")
     check_documented(line, "backup inspect", f"{stage.directory}/documented.backup")

@@ -88,6 +88,19 @@ def test_console_sessions_print_what_the_pages_show(home):
         assert re.sub(r"\d+", "N", terminal(home, f"{PATH}{commands}true")) == re.sub(r"\d+", "N", shown)
 
 
+def test_maintenance_example_stops_the_holders_and_lets_them_return(home):
+    *stop, resume = block("operate/managing-leases.md", "leasehold pause").splitlines()
+    acquire = PATH + "leasehold acquire billing/invoices --ttl 10m"
+    terminal(home, acquire)
+    terminal(home, PATH + "set -e\n" + "\n".join(stop))
+    [holder] = json.loads(terminal(home, PATH + "leasehold get billing/invoices -o json"))["holders"]
+    assert holder["revocation"]["note"] == "database upgrade"
+    terminal(home, f"{PATH}leasehold release billing/invoices --claim {holder['claim']}")
+    assert "database upgrade" in terminal(home, f"{acquire}; test $? = 75")
+    terminal(home, PATH + resume)
+    terminal(home, acquire)
+
+
 def test_examples_change_settings_and_save_backups(home):
     def follow(script):
         return terminal(home, f"set -e\n{PATH}{script}")

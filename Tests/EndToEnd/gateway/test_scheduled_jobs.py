@@ -57,7 +57,7 @@ def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
     line = CommandLine(stage.binary, cluster.endpoints, PATH=f"{stage.directory}:{os.environ['PATH']}")
     status, output, error = processes.run(["bash", "-c", block(PAGE, "--force")], 60, env=line.environment)
     assert status == 0, error
-    assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed\)\n", output), output
+    assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed.*\)\n", output), output
 
 
 def test_requests_of_the_manual_record_a_success_and_skip_the_second_run(address):

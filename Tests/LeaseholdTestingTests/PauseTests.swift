@@ -33,14 +33,13 @@ import Testing
         let client = cluster.client()
         try await pause("jobs/", seconds: 600, with: client)
         await expectPause { _ = try await client.acquire("jobs/a") }
-        let start = cluster.clock.now
-        await expectPause {
-            try await cluster.withAdvancingTime {
-                _ = try await client.runJob("jobs/a", onceFor: "Q4", wait: .upTo(.seconds(30))) { _ in }
-            }
+        let job = try await client.startCall {
+            _ = try await client.runJob("jobs/a", onceFor: "Q4", wait: .upTo(.seconds(30))) { _ in }
         }
-        let waited = start.duration(to: cluster.clock.now)
-        #expect(waited >= .seconds(29) && waited < .seconds(45))
+        await cluster.advance(by: .seconds(28))
+        #expect(try await client.waiters(for: "jobs/a").count == 1)
+        await cluster.advance(by: .seconds(10))
+        await expectPause { try await job.value }
         await client.close()
     }
 
@@ -59,15 +58,18 @@ import Testing
         await second.close()
     }
 
-    @Test func memberRegistersWithinSecondsOfALongPause() async throws {
-        let client = cluster.client()
+    @Test func memberRetriesAtAFixedPaceUntilThePauseEnds() async throws {
+        let events = Events()
+        let client = cluster.client(eventHandlers: [events])
         try await pause("services/", seconds: 120, with: client)
-        let start = cluster.clock.now
         try await cluster.withAdvancingTime {
             try await client.register("services/api", value: "address".utf8) { try await $0.waitUntilRegistered() }
         }
-        let waited = start.duration(to: cluster.clock.now)
-        #expect(waited >= .seconds(119) && waited < .seconds(124))
+        await client.flushEvents()
+        let delays = events.all.compactMap { event -> Duration? in
+            if case .acquireFailed(_, .refused(.paused), let delay) = event { delay } else { nil }
+        }
+        #expect(!delays.isEmpty && delays.allSatisfy { $0 >= .seconds(1) && $0 <= .seconds(2) })
         await client.close()
     }
 

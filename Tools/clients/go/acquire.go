@@ -14,7 +14,7 @@ const (
 	sharedPollInterval = time.Second
 	// maxWaitingTTL is how long a dead waiter can block a lease (rule 9).
 	maxWaitingTTL = 15 * time.Second
-	// holderReadTimeout limits the read that names the holder after a wait.
+	// holderReadTimeout limits the read of the holder and the pauses, after a wait or before a transfer.
 	holderReadTimeout = time.Second
 )
 
@@ -129,7 +129,7 @@ func (s *supervisor) acquire(ctx context.Context, name string) (*cleanup, error)
 			return nil, err // The cleanup goes on in the background, so that the call ends in time.
 		}
 		if codeOf(err) == ErrHeld && codeOf(status.err) != ErrHeld {
-			a.nameHolder(ctx, err.(*Error), own)
+			err = a.explainWait(ctx, err.(*Error), own)
 		}
 		return a.cleanup, err
 	}
@@ -146,18 +146,21 @@ func (s *supervisor) acquire(ctx context.Context, name string) (*cleanup, error)
 	return nil, nil
 }
 
-// nameHolder adds the holder to the error of a wait, if it can be read. The own claim may have been granted too late.
-func (a *acquisition) nameHolder(ctx context.Context, err *Error, own ClaimID) {
-	ctx, cancel := context.WithTimeout(ctx, holderReadTimeout)
-	defer cancel()
-	lease, _ := a.client.readFirstPage(ctx, "name", a.name)
+// explainWait returns the error of a wait with the pause or the holder, if they can be read. The own claim may have been
+// granted too late.
+func (a *acquisition) explainWait(ctx context.Context, err *Error, own ClaimID) *Error {
+	lease := a.client.peek(ctx, a.name)
+	if paused := pausedError(lease.toInfo().Pauses); paused != nil {
+		return paused
+	}
 	for _, holder := range lease.Holders {
 		if holder.Claim != own {
 			err.Holder, err.Remaining = holder.Label, milliseconds(holder.RemainingMS)
 			err.Message = fmt.Sprintf("%s is still held by %s after %v; try again later, or wait longer", a.name, holder.Label, a.Wait)
-			return
+			break
 		}
 	}
+	return err
 }
 
 func (a *acquisition) claim() claimJSON { return claimJSON{a.name, a.claimID} }
@@ -408,7 +411,7 @@ func (a *acquisition) leaveQueue() {
 		// The release of an unused grant would count as a failed attempt.
 		a.cleanup = a.client.cancelAcquire(a.accepted, a.name, 0, a.TTL)
 	} else if a.claimID != 0 {
-		a.cleanup = a.client.release(a.claim(), a.cluster, a.TTL, false, 0)
+		a.cleanup = a.client.release(a.claim(), a.cluster, a.TTL, workReport{})
 	}
 	a.forgetClaim()
 }

@@ -65,8 +65,16 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 	return u
 }
 
-// release ends a claim that holds or waits. It keeps trying for at least minTimeout.
-func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, completesJob bool, minTimeout time.Duration) *cleanup {
+// A workReport is what a release says about the work.
+type workReport struct {
+	completesJob bool
+	// minTimeout is the least time for which the release is tried.
+	minTimeout    time.Duration
+	failureReason string
+}
+
+// release ends a claim that holds or waits.
+func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, report workReport) *cleanup {
 	type resultJSON struct {
 		claimJSON
 		Released bool   `json:"released"`
@@ -77,11 +85,12 @@ func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, com
 		message: post("release", struct {
 			claimJSON
 			Succeeded bool `json:"succeeded,omitempty"`
-		}{claim, completesJob}),
+		}{claim, report.completesJob}),
 		parse:       decodeInto(&result, func(result *resultJSON) bool { return result.claimJSON == claim }),
 		onlyCluster: cluster,
-		timeout:     minTimeout,
+		timeout:     report.minTimeout,
 	}
+	r.header = reasonHeader(report.failureReason)
 	return c.startCleanup(r, claim.Name, ttl, func(u *cleanup, err error) {
 		if u.reason = endReason(err); err == nil && !result.Released {
 			u.reason = result.Reason

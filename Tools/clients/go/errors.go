@@ -13,6 +13,7 @@ type Code string
 // Codes that the cluster reports.
 const (
 	ErrHeld                   Code = "held"                     // Another client holds the lease, or the wait has ended.
+	ErrPaused                 Code = "paused"                   // An operator has paused the lease. [Error.Pause] says who and why.
 	ErrVersionMismatch        Code = "version_mismatch"         // The record has another version. Read it again.
 	ErrNotFound               Code = "not_found"                // There is no such record.
 	ErrCapacityMismatch       Code = "capacity_mismatch"        // A service and a lease cannot have the same name.
@@ -94,7 +95,7 @@ func ownClass(code Code) Class {
 	switch code {
 	case ErrTLSRequired, ErrTLSNotEnabled, ErrUntrustedNode, ErrCertificateInvalid, ErrUnauthenticated:
 		return ClassAccess
-	case ErrHeld, ErrClusterRolledBack:
+	case ErrHeld, ErrPaused, ErrClusterRolledBack:
 		return ClassBusy
 	case ErrUnreachable, ErrWrongCluster, errNoQuorum:
 		return ClassUnavailable
@@ -120,6 +121,10 @@ type Error struct {
 	Reason string
 	// LastAttempt says why the renewals have failed, with the reason "expired_locally". It can be nil.
 	LastAttempt *FailedAttempt
+	// Revocation says who has revoked the lease and why, with the reason "revoked". It can be nil.
+	Revocation *Revocation
+	// Pause is the pause that ends last, with [ErrPaused].
+	Pause *Pause
 	// Holder is the label of the present holder, with [ErrHeld]. It is empty if no holder is known.
 	Holder string
 	// Remaining is the time until the claim ends without a renewal, with [ErrHeld] and [ErrLost].
@@ -136,6 +141,14 @@ type Error struct {
 	rank rank
 	// contextErr is set if a context has ended a request whose outcome is unknown.
 	contextErr error
+}
+
+// A Revocation says who has revoked a lease, and why.
+type Revocation struct {
+	// By is the verified identity of the administrator, or else the name that they have given.
+	By string
+	// Note is empty if they have given no reason.
+	Note string
 }
 
 // Error returns the message and the code.
@@ -210,6 +223,27 @@ func lostError(name, reason string) *Error {
 	err := newError(ErrLost, "the lease %s was lost: %s", name, description)
 	err.Name, err.Reason = name, reason
 	return err
+}
+
+// reportedLoss returns the loss that an error of the cluster reports, or nil.
+func reportedLoss(name string, err error) *Error {
+	reason := endReason(err)
+	if reason == "" {
+		return nil
+	}
+	loss := lostError(name, reason)
+	if revocation := err.(*Error).Revocation; revocation != nil {
+		loss.Revocation = revocation
+		loss.Message = fmt.Sprintf("the lease %s was lost: it was revoked %s", name, attribution(revocation.By, revocation.Note))
+	}
+	return loss
+}
+
+func attribution(by, note string) string {
+	if note == "" {
+		return "by " + by
+	}
+	return "by " + by + ": " + note
 }
 
 // contextError returns the error of a call that ctx has ended. It includes only a loss or the closing of the client as

@@ -110,7 +110,7 @@ type JobResult struct {
 	SkippedBy *JobRun
 }
 
-// A JobRun is a run that has succeeded.
+// A JobRun is a run that has succeeded. If the cluster remembers only its occurrence, all fields are zero.
 type JobRun struct {
 	// Holder is the label of its client.
 	Holder string

@@ -70,10 +70,7 @@ func (c *Client) Lead(ctx context.Context, name string, options LeadOptions, wor
 // been asked to stop, because database drivers report a cancellation with errors of their own.
 func (l *tenure) runLogged(caller context.Context, work func() error) error {
 	err := recovering(work)
-	if caller.Err() != nil {
-		// Work that uses the context of the caller itself can return before the stop has reached its lease.
-		l.supervisor.stop(caller.Err())
-	}
+	l.supervisor.handleReturn(caller, err)
 	isStopping := l.err() != nil || l.supervisor.stopping.Err() != nil
 	switch {
 	case err == nil || l.supervisor.repeatsSignal(err):
@@ -90,7 +87,7 @@ func (l *tenure) runLogged(caller context.Context, work func() error) error {
 func recovering(work func() error) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v\n\n%s", value, debug.Stack())
+			err = panicError{fmt.Errorf("panic: %v\n\n%s", value, debug.Stack())}
 		}
 	}()
 	return work()

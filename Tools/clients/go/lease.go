@@ -55,8 +55,9 @@ type Lease interface {
 	// Concurrent updates take turns, and a delayed one never replaces a later one.
 	Update(ctx context.Context, value []byte) error
 
-	// Transfer passes the lease to a claim from [Client.Waiters]. Stop using the resource first. The lease ends and its
-	// work is interrupted before the request is sent, even if that fails. So Transfer takes no context, and the request
-	// timeout limits it.
+	// Transfer passes the lease to a claim from [Client.Waiters]. Stop using the resource first. If the lease is
+	// paused, Transfer fails with [ErrPaused], and the lease stays held. Otherwise the lease ends and its work is
+	// interrupted before the request is sent, even if that fails. So Transfer takes no context, and the request timeout
+	// limits it.
 	Transfer(claim ClaimID) error
 }

@@ -20,6 +20,8 @@ type LeaseStatus struct {
 	RecordVersion uint64
 	// Position is where a watch continues after this read.
 	Position Position
+	// Pauses has the pauses that apply to the lease.
+	Pauses []Pause
 }
 
 // A Holder holds a lease, or is a member of a service.
@@ -32,6 +34,16 @@ type Holder struct {
 	Capacity int
 	// Remaining is the time until its claim ends without a renewal.
 	Remaining time.Duration
+	// Identity is the identity that the cluster has verified. It is empty without authentication.
+	Identity string
+	// Occurrence is empty unless the holder runs a job.
+	Occurrence string
+	// GrantedAt is when it got the lease, and Duration how long it has held it. Both are zero if a node of version 0.1
+	// has answered.
+	GrantedAt time.Time
+	Duration  time.Duration
+	// Revocation is set if an administrator has revoked the claim, which has not ended yet.
+	Revocation *Revocation
 }
 
 // Get reads a lease with all its holders, in the order of their tokens. An unused name is a free lease, and no error.
@@ -81,6 +93,8 @@ type Waiter struct {
 	Label string
 	// ClaimID identifies the waiter in a transfer.
 	ClaimID ClaimID
+	// Waited is how long it has been in the queue. It is zero if the cluster does not know that.
+	Waited time.Duration
 }
 
 // Waiters reads the queue of a lease, in its order. Of a very long queue, it returns only the first claims.
@@ -91,7 +105,7 @@ func (c *Client) Waiters(ctx context.Context, name string) ([]Waiter, error) {
 	lease, err := c.readFirstPage(ctx, "name", name, "details", "true")
 	var waiters []Waiter
 	for _, waiter := range lease.Queue {
-		waiters = append(waiters, Waiter{waiter.Label, waiter.Claim})
+		waiters = append(waiters, Waiter{waiter.Label, waiter.Claim, milliseconds(waiter.WaitedMS)})
 	}
 	return waiters, err
 }
@@ -100,6 +114,14 @@ func (c *Client) readFirstPage(ctx context.Context, query ...string) (lease leas
 	isComplete := func(lease *leaseJSON) bool { return lease.Holders != nil }
 	err = c.call(ctx, &request{message: get("lease", query...), parse: decodeInto(&lease, isComplete), allowsEarlyAttempt: true})
 	return lease, err
+}
+
+// peek reads the first holders and the pauses of a lease. The result is empty if that takes long, or fails.
+func (c *Client) peek(ctx context.Context, name string) leaseJSON {
+	ctx, cancel := context.WithTimeout(ctx, holderReadTimeout)
+	defer cancel()
+	lease, _ := c.readFirstPage(ctx, "name", name)
+	return lease
 }
 
 // A TokenStatus describes the holder of a current token.
@@ -158,12 +180,19 @@ type holderJSON struct {
 	Bytes       []byte       `json:"value_base64"`
 	Capacity    capacityJSON `json:"capacity"`
 	RemainingMS int64        `json:"remaining_ms"`
+	Identity    string       `json:"identity"`
+	Occurrence  string       `json:"occurrence"`
+	GrantedAtMS int64        `json:"granted_at_ms"`
+	DurationMS  int64        `json:"duration_ms"`
+	Revocation  authorJSON   `json:"revocation"`
+	WaitedMS    int64        `json:"waited_ms"`
 }
 
 type leaseJSON struct {
 	Name          string       `json:"name"`
 	Holders       []holderJSON `json:"holders"`
 	Queue         []holderJSON `json:"queue"`
+	Pauses        []pauseJSON  `json:"pauses"`
 	WaiterCount   int          `json:"waiter_count"`
 	RecordVersion uint64       `json:"record_version,string"`
 	Index         uint64       `json:"index"`
@@ -178,7 +207,12 @@ func (j *leaseJSON) toInfo() LeaseStatus {
 		info.Holders = append(info.Holders, Holder{
 			Label: holder.Label, Token: holder.Token, Value: textOrBytes(holder.Text, holder.Bytes),
 			Capacity: int(holder.Capacity), Remaining: milliseconds(holder.RemainingMS),
+			Identity: holder.Identity, Occurrence: holder.Occurrence, Revocation: holder.Revocation.toRevocation(),
+			GrantedAt: wallTime(holder.GrantedAtMS), Duration: time.Duration(holder.DurationMS) * time.Millisecond,
 		})
+	}
+	for _, pause := range j.Pauses {
+		info.Pauses = append(info.Pauses, pause.toPause())
 	}
 	return info
 }

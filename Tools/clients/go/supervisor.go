@@ -49,6 +49,8 @@ type supervisor struct {
 	actionDone      chan struct{}
 	hasCalledAction atomic.Bool
 	progressAt      atomic.Int64
+	// errorType is set if the work has failed. Only the goroutine of the work uses it.
+	errorType string
 }
 
 func (c *Client) newSupervisor(ctx context.Context, spec *claimSpec) *supervisor {

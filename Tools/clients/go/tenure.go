@@ -35,6 +35,8 @@ type tenure struct {
 	ending *Error
 	// loss is the first loss that the work has seen. Overdue work sees one before the ending, so its lease is renewed.
 	loss *Error
+	// isTransferPlanned lasts during the read before a transfer. If the work returns meanwhile, the transfer still follows.
+	isTransferPlanned bool
 	// isGivenUp says that the progress timeout has ended the renewals in the second after the grace.
 	isGivenUp bool
 	// interruption is set at the end of a grace. The work can no longer use the lease, which is still held and renewed.
@@ -92,27 +94,50 @@ func (l *tenure) Update(ctx context.Context, value []byte) error {
 }
 
 func (l *tenure) Transfer(claim ClaimID) error {
-	if err := l.beginTransfer(); err != nil {
+	if err := l.planTransfer(); err != nil {
 		return err
 	}
 	defer l.transferInFlight.Done()
+	// The interruption of the work cannot be undone, so a read comes first: the holder of a paused lease keeps it.
+	lease := l.client.peek(l.client.running, l.Name())
+	if err := l.beginTransfer(pausedError(lease.toInfo().Pauses)); err != nil {
+		return err
+	}
 	err := l.sendChange(l.client.running, &request{message: post("transfer", struct {
 		claimJSON
 		To ClaimID `json:"to"`
 	}{l.claim, claim}), parse: decodeInto(new(claimJSON), func(c *claimJSON) bool { return c.Name == l.Name() })})
-	if reason := endReason(err); reason != "" {
-		return lostError(l.Name(), reason)
+	if loss := reportedLoss(l.Name(), err); loss != nil {
+		return loss
 	}
 	return err
 }
 
-func (l *tenure) beginTransfer() error {
+func (l *tenure) planTransfer() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if _, err := l.validityLocked(); err != nil {
 		return err
 	}
+	if l.isTransferPlanned {
+		return lostError(l.Name(), "transferred")
+	}
+	l.isTransferPlanned = true
 	l.transferInFlight.Add(1)
+	return nil
+}
+
+// beginTransfer ends the tenure, unless it has been lost meanwhile or there is a refusal.
+func (l *tenure) beginTransfer(refusal *Error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.isTransferPlanned = false
+	if _, err := l.validityLocked(); err != nil && err.Reason != "transferred" {
+		return err
+	}
+	if refusal != nil {
+		return refusal
+	}
 	l.endLocked(lostError(l.Name(), "transferred"), false)
 	l.supervisor.interrupt(l.ending)
 	return nil
@@ -140,8 +165,8 @@ func (l *tenure) inTurn(ctx context.Context, turn semaphore, f func(context.Cont
 // change sends a request under the claim. If the cluster reports that the claim has ended, the lease is lost.
 func (l *tenure) change(ctx context.Context, r *request) error {
 	err := l.sendChange(ctx, r)
-	if reason := endReason(err); reason != "" {
-		l.end(reason, true)
+	if loss := reportedLoss(l.Name(), err); loss != nil {
+		l.lose(loss)
 	}
 	return err
 }
@@ -231,8 +256,19 @@ func (l *tenure) end(reason string, isLoss bool) *Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expireLocked(l.client.now())
+	if l.isTransferPlanned && !isLoss {
+		reason = "transferred"
+	}
 	l.endLocked(lostError(l.claim.Name, reason), isLoss)
 	return l.loss
+}
+
+// lose ends the tenure with a loss that the cluster has reported, unless it has ended before.
+func (l *tenure) lose(loss *Error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expireLocked(l.client.now())
+	l.endLocked(loss, true)
 }
 
 func (l *tenure) expireLocked(now instant) {
@@ -298,8 +334,8 @@ func (l *tenure) recordFailure(attempt *FailedAttempt) {
 
 // handleRenewal applies the result of a renewal, and schedules the next one.
 func (l *tenure) handleRenewal(status claimStatus) {
-	if reason := endReason(status.err); reason != "" {
-		l.end(reason, true)
+	if loss := reportedLoss(l.Name(), status.err); loss != nil {
+		l.lose(loss)
 		return
 	}
 	if codeOf(status.err) == ErrDenied {

@@ -89,6 +89,14 @@ func milliseconds(count int64) time.Duration {
 	return time.Duration(min(max(count, 0), maxReportedTime.Milliseconds())) * time.Millisecond
 }
 
+// wallTime returns the zero time for 0, which stands for a time that the node does not know.
+func wallTime(unixMS int64) time.Time {
+	if unixMS == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(unixMS)
+}
+
 // textOrBytes returns data that the server sends as text if it is UTF-8, and otherwise in Base64.
 func textOrBytes(text string, bytes []byte) []byte {
 	if text == "" {
@@ -104,13 +112,14 @@ type claimJSON struct {
 }
 
 type errorJSON struct {
+	// pauseJSON also has the author of a revocation, and the remaining time of a claim.
+	pauseJSON
 	Code        Code   `json:"error"`
 	Class       Class  `json:"class"`
 	Message     string `json:"message"`
 	Name        string `json:"name"`
 	Reason      string `json:"reason"`
 	Holder      string `json:"holder"`
-	RemainingMS int64  `json:"remaining_ms"`
 	Token       uint64 `json:"token,string"`
 	GrantedAtMS int64  `json:"granted_at_ms"`
 	EndedAtMS   int64  `json:"ended_at_ms"`
@@ -124,11 +133,20 @@ func (j *errorJSON) toError(status int) *Error {
 	}
 	err := &Error{
 		Code: j.Code, Message: j.Message, Name: j.Name, Reason: j.Reason, Holder: j.Holder,
-		Remaining: milliseconds(j.RemainingMS), Class: j.Class.orDefault(status), predecessor: j.Predecessor,
+		Class: j.Class.orDefault(status), predecessor: j.Predecessor,
 		rank: cmp.Or(codeRanks[j.Code], rankNodeError),
 	}
-	if j.Code == errAlreadyDone {
-		err.doneBy = &JobRun{j.Holder, j.Token, time.UnixMilli(j.GrantedAtMS), time.UnixMilli(j.EndedAtMS)}
+	switch j.Code {
+	case errAlreadyDone:
+		err.doneBy = &JobRun{j.Holder, j.Token, wallTime(j.GrantedAtMS), wallTime(j.EndedAtMS)}
+	case ErrLost:
+		err.Revocation = j.toRevocation()
+	case ErrPaused:
+		pause := j.toPause()
+		err.Pause = &pause
+	}
+	if j.RemainingMS != nil && j.Code != ErrPaused {
+		err.Remaining = milliseconds(*j.RemainingMS)
 	}
 	return err
 }

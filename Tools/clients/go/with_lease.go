@@ -18,8 +18,10 @@ const maxNames = 100
 // The end of ctx and [Client.Close] stop the work in order. After a loss, WithLease fails with [ErrLost], even if work
 // returns nil. A release that fails is no error, because the lease then expires.
 //
-// If another client has the lease at the end of options.Wait, WithLease fails with [ErrHeld]. If it would wait for a
-// lease whose work has passed it ctx, it fails with [ErrDeadlock].
+// If another client has the lease at the end of options.Wait, WithLease fails with [ErrHeld], and if the lease is paused,
+// with [ErrPaused]. If it would wait for a lease whose work has passed it ctx, it fails with [ErrDeadlock].
+//
+// If work fails, the history of the lease gets the type of its error, or "panic". It never gets the message.
 func (c *Client) WithLease(ctx context.Context, name string, options Options, work func(context.Context, Lease) error) error {
 	return c.WithLeases(ctx, []string{name}, options, func(ctx context.Context, leases []Lease) error {
 		return work(ctx, leases[0])
@@ -55,13 +57,21 @@ func (c *Client) WithLeases(ctx context.Context, names []string, options Options
 
 // runOnce is a call whose work never runs again.
 func (c *Client) runOnce(ctx context.Context, names []string, spec *claimSpec, work workFunc) error {
+	caller := ctx
 	ctx, end, err := c.beginWork(ctx, spec)
 	if err != nil {
 		return err
 	}
 	defer end()
+	recordedWork := func(ctx context.Context, leases []*tenure) error {
+		s := leases[0].supervisor
+		s.errorType = reasonPanic // It stays unless the work returns.
+		err := work(ctx, leases)
+		s.handleReturn(caller, err)
+		return err
+	}
 	for {
-		switch result := c.runTenure(ctx, names, spec, work); {
+		switch result := c.runTenure(ctx, names, spec, recordedWork); {
 		case result.loss == nil && ctx.Err() == context.DeadlineExceeded && errors.Is(result.err, context.Canceled):
 			// The context of the work has no deadline of its own.
 			return fmt.Errorf("%w: %w", result.err, ctx.Err())
@@ -202,13 +212,16 @@ func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool
 	// This reaches the goroutines that the work has left behind.
 	s.interrupt(nil)
 	completesJob = completesJob && loss == nil
-	if !completesJob {
-		successTimeout = 0
+	var report workReport
+	if completesJob {
+		report = workReport{completesJob: true, minTimeout: successTimeout}
+	} else if wereUsed {
+		report.failureReason = s.failureReason(loss)
 	}
 	var deadline time.Time
 	if wereUsed {
 		if s.spec.Capacity != Unlimited {
-			deadline = time.Now().Add(max(patience, successTimeout))
+			deadline = time.Now().Add(max(patience, report.minTimeout))
 		}
 		s.applyImmediatePolicy(loss)
 		defer func() { s.applyImmediatePolicy(loss) }() // A release can reveal a loss.
@@ -216,7 +229,7 @@ func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool
 	releases := make([]*cleanup, len(s.leases))
 	for i, lease := range s.leases {
 		lease.transferInFlight.Wait()
-		releases[i] = c.release(lease.claim, lease.cluster, lease.ttl, completesJob, successTimeout)
+		releases[i] = c.release(lease.claim, lease.cluster, lease.ttl, report)
 	}
 	for i, lease := range s.leases {
 		release := releases[i]

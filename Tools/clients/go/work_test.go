@@ -282,7 +282,12 @@ func TestRefusedTransferIsNotDescribedAsDone(t *testing.T) {
 
 func TestReleaseWaitsForATransferInFlight(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
-		f.on("transfer", fakeReply{200, grant("x"), time.Millisecond})
+		f.setRule(func(r fakeRequest) *fakeReply {
+			return map[string]*fakeReply{
+				"lease":    {200, `{"holders": []}`, 0},
+				"transfer": {200, grant("x"), time.Millisecond},
+			}[r.route]
+		})
 		expectError(t, c.Lead(t.Context(), "x", LeadOptions{}, func(ctx context.Context, lease Lease) error {
 			go lease.Transfer(8)
 			return workUntilCancelled(ctx, lease)

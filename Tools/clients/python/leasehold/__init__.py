@@ -11,8 +11,8 @@ with client.lease("jobs/nightly") as lease:
 from ._async_client import AsyncClient
 from ._blocks import AcquiredLease, AsyncAcquiredLease, LeaseBlock, LeasesBlock, RegistrationBlock
 from ._client import Client
-from ._core.errors import ErrorClass, FailedAttempt, HeldError, LeaseholdError, LeaseLostError
-from ._core.results import Change, Holder, JobResult, JobRun, LeaseStatus, Record
+from ._core.errors import ErrorClass, FailedAttempt, HeldError, LeaseholdError, LeaseLostError, Revocation
+from ._core.results import Change, Holder, JobResult, JobRun, LeaseStatus, Pause, Record
 from ._exit import exit_process
 from ._lease import AsyncLease, AsyncPartition, AsyncRegistration, AsyncStateEvent, Lease, Partition, Registration
 from ._options import FOREVER
@@ -42,9 +42,11 @@ __all__ = [
     "LeaseholdError",
     "LeasesBlock",
     "Partition",
+    "Pause",
     "Record",
     "Registration",
     "RegistrationBlock",
+    "Revocation",
     "Watch",
     "exit_process",
 ]

@@ -19,6 +19,7 @@ from ._core.group import PartitionHold
 from ._core.hold import Hold, Outcome, WorkState
 from ._core.membership import Membership
 from ._core.tenure import Ending, Tenure
+from ._failures import failure_reason
 from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, BaseLease, Lease, Partition, Registration
 from ._runtime import wake_listeners
 from ._scope import Scope, Subject, TaskCanceller, cancel_requests
@@ -167,6 +168,10 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
         is_undisturbed = not is_stopped and hold.outcome.state is WorkState.RUNNING
         # The core can send the release as soon as the tenure has ended.
         hold.claims[0].is_job_complete = is_undisturbed and error is None and hold.options.job is not None
+        ending = next(filter(None, (tenure.ending(now) for tenure in hold.tenures)), None)
+        reason = failure_reason(hold, error, ending, self._stop_cause(error, is_undisturbed))
+        for claim in hold.claims:
+            claim.failure_reason = reason
         loss = self._first_loss(lambda tenure: tenure.finish(now))
         wake_listeners(hold)
         if any(tenure.is_transferred for tenure in hold.tenures):
@@ -181,6 +186,16 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
         if is_stopped or loss or not (error is None or isinstance(error, Exception)):
             seconds = min(seconds, cleanups.PATIENCE)
         return max(_MIN_RELEASE_SECONDS, seconds)
+
+    def _stop_cause(self, error: BaseException | None, is_undisturbed: bool) -> str | None:
+        """Returns why the work was asked to stop, or None."""
+        if self._activity.interruption is not None:
+            return self._activity.interruption.message
+        if self._session.is_closed:
+            return "the client was closed"
+        # Before Python 3.11, only the error shows that the caller's own task was cancelled.
+        is_cancelled = self._parent is None and isinstance(error, asyncio.CancelledError)
+        return "the call was cancelled" if is_cancelled or not is_undisturbed else None
 
     def _first_loss(self, ending_of: Callable[[Tenure], Ending | None]) -> LeaseLostError | None:
         is_current, tenures = self._session.runtime.is_current, self._activity.tenures

@@ -239,7 +239,11 @@ class Lease(BaseLease):
         return content
 
     def transfer(self, claim_id: str) -> None:
-        """Passes the lease to a waiting claim. The lease is unusable from this call on, even if the call fails."""
+        """Passes the lease to a waiting claim. Stop using the resource first.
+
+        If the lease is paused, the error has the code `paused`, and the lease stays held. Otherwise the lease becomes
+        unusable before the request is sent, even if that fails.
+        """
         self._session.perform(self._transfer(claim_id))
 
 

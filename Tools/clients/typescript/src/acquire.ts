@@ -3,7 +3,7 @@ import { HeldError, LeaseholdError } from "./errors.js";
 import { randomID } from "./instance.js";
 import type { QueueEntry } from "./local-queues.js";
 import { backoff, codeOf, endReason, endsStandby, isOutage, silenceFor } from "./policy.js";
-import { findHolder } from "./reads.js";
+import { pausedError, peek } from "./reads.js";
 import { RENEWAL_TIMEOUT_MS } from "./renewer.js";
 import type { Session, StandbyLog } from "./session.js";
 import { pause, waitFor } from "./signals.js";
@@ -15,8 +15,6 @@ import { formatDuration, parseBody, parseStatus } from "./wire.js";
 /** The longest time for which a node holds the renewal of a waiter. A silent node is noticed only afterwards. */
 const MAX_HOLD_MS = 3000;
 const MAX_PAUSE_MS = 2000;
-/** How long a wait that has timed out looks for the holder. */
-const HOLDER_LOOKUP_MS = 1000;
 /** The time that an acquire gets even if less is left of its wait. */
 const MIN_REQUEST_MS = 1000;
 /** The longest TTL of a claim in the queue. A dead waiter blocks the lease for no longer. */
@@ -147,7 +145,8 @@ export class Acquisition {
     if (isHopeless || (isOver && !wasQueued)) throw error;
     if (isOver) {
       if (isOutage(error)) throw Object.assign(this.#heldError(), { cause: error });
-      throw this.#heldError(await findHolder(requests, this.#name, clock.now() + HOLDER_LOOKUP_MS, this.#signal));
+      const lease = await peek(requests, this.#name, this.#signal);
+      throw pausedError(lease) ?? this.#heldError(lease?.holders[0]);
     }
     // The cluster cancels a claim at the end of its wait, which can be a moment before the client's.
     if (code === "held" || reason === "cancelled") return;

@@ -38,6 +38,7 @@ export type ErrorCode =
   | "outcome_unknown"
   | "overloaded"
   | "partition_count_mismatch"
+  | "paused"
   | "quarantined"
   | "quota_exceeded"
   | "request_expired"

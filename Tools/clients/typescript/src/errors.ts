@@ -9,6 +9,7 @@ const OWN_CLASSES: Partial<Record<ErrorCode, ErrorClass>> = {
   untrusted_node: "access",
   cluster_rolled_back: "busy",
   held: "busy",
+  paused: "busy",
   no_quorum: "unavailable",
   unreachable: "unavailable",
   wrong_cluster: "unavailable",
@@ -23,7 +24,7 @@ export class LeaseholdError extends Error {
   readonly code: ErrorCode;
   /** What a caller can do about the error. */
   readonly errorClass: ErrorClass;
-  /** Further keys of the cluster's response, such as `remaining_ms`. */
+  /** Further keys of the cluster's response, such as `remaining_ms`, or `by` and `note` with the code `paused`. */
   readonly details: Readonly<Record<string, unknown>>;
 
   constructor(
@@ -80,6 +81,24 @@ const CAUSES = {
   no_leader: "the cluster had no leader",
 };
 
+/** Who has revoked a lease, and why. */
+export interface Revocation {
+  /** The verified identity of the administrator, or else the name that they have given. */
+  readonly by: string;
+  /** Undefined if they have given no reason. */
+  readonly note: string | undefined;
+}
+
+export function attribution({ by, note }: Revocation): string {
+  return note ? `by ${by}: ${note}` : `by ${by}`;
+}
+
+/** What is known about a loss besides its reason. */
+export interface LossDetails {
+  lastAttempt?: FailedAttempt | undefined;
+  revocation?: Revocation | undefined;
+}
+
 /** The lease was lost while it was in use. If the work failed too, its error is the `cause`. */
 export class LeaseLostError extends LeaseholdError {
   override name = "LeaseLostError";
@@ -90,17 +109,18 @@ export class LeaseLostError extends LeaseholdError {
   readonly reason: LossReason;
   /** Why the renewals have failed, if the reason is `expired_locally`. */
   readonly lastAttempt: FailedAttempt | undefined;
+  /** Who has revoked the lease and why, if the reason is `revoked` and the cluster has said so. */
+  readonly revocation: Revocation | undefined;
 
-  constructor(
-    leaseName: string,
-    reason: LossReason,
-    options?: { cause?: unknown; lastAttempt?: FailedAttempt | undefined },
-  ) {
+  constructor(leaseName: string, reason: LossReason, options?: LossDetails & { cause?: unknown }) {
+    const revocation = options?.revocation;
+    const explanation = revocation ? `it was revoked ${attribution(revocation)}` : LOSS_EXPLANATIONS.get(reason);
     const last = options?.lastAttempt;
     const detail = last ? `: ${CAUSES[last.cause]} (last attempt at ${last.node}: ${last.error})` : "";
-    super("lost", `the lease ${leaseName} was lost: ${LOSS_EXPLANATIONS.get(reason) ?? reason}${detail}`, options);
+    super("lost", `the lease ${leaseName} was lost: ${explanation ?? reason}${detail}`, options);
     this.leaseName = leaseName;
     this.reason = reason;
     this.lastAttempt = last;
+    this.revocation = revocation;
   }
 }

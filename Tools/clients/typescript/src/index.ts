@@ -2,7 +2,7 @@ import { ClusterClient } from "./client.js";
 import type { ClientOptions } from "./types.js";
 
 export type { ErrorClass, ErrorCode, LossReason } from "./codes.js";
-export { type FailedAttempt, HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
+export { type FailedAttempt, HeldError, LeaseholdError, LeaseLostError, type Revocation } from "./errors.js";
 export type {
   AcquiredLease,
   AcquireOptions,
@@ -24,6 +24,7 @@ export type {
   ObservedHolder,
   Partition,
   PartitionOptions,
+  Pause,
   PutRecordOptions,
   RegisterOptions,
   Registration,

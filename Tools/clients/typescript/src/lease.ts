@@ -1,7 +1,7 @@
 import type { ClaimOptions } from "./acquire.js";
 import { LeaseLostError } from "./errors.js";
 import { Lane } from "./lane.js";
-import { codeOf, endReason, silenceFor } from "./policy.js";
+import { codeOf, endReason, revocationOf, silenceFor } from "./policy.js";
 import { readRecord, writeRecord } from "./records.js";
 import type { Requests } from "./requests.js";
 import type { Scope } from "./scope.js";
@@ -126,7 +126,7 @@ export class HeldLease implements Lease {
       return (await transfer).value;
     } catch (error) {
       const reason = endReason(error);
-      throw reason ? new LeaseLostError(name, reason) : error;
+      throw reason ? new LeaseLostError(name, reason, { revocation: revocationOf(error) }) : error;
     }
   };
 
@@ -164,7 +164,7 @@ export class HeldLease implements Lease {
       return await send(request);
     } catch (error) {
       const reason = endReason(error);
-      if (reason) this.#tenure.lose(reason);
+      if (reason) this.#tenure.lose(reason, { revocation: revocationOf(error) });
       // A loss has one error, whenever it occurs. That error does not say whether the write has taken effect (rule 15).
       this.#tenure.check();
       throw error;

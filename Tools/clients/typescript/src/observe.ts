@@ -6,6 +6,11 @@ import type { LeaseChange, ObservedHolder } from "./types.js";
 import { follow } from "./watch.js";
 import { serializable } from "./wire.js";
 
+/** Keeps only what events report too. */
+function toObserved({ label, token, claimID, value, valueText }: ObservedHolder): ObservedHolder {
+  return serializable({ label, token, claimID, value, valueText });
+}
+
 /** Returns whether the event has changed the holders. */
 function applyChange(holders: Map<string, ObservedHolder>, event: LeaseChange): boolean {
   const { kind, claimID, token, holder: label = "", value, valueText } = event;
@@ -21,7 +26,7 @@ export async function* observe(session: Session, name: string, signal: AbortSign
   for (let failures = 1; ; failures++) {
     try {
       const status = await getLease(session.requests, name, signal);
-      const holders = new Map(status.holders.map(({ remainingMs: _, ...rest }) => [rest.claimID, serializable(rest)]));
+      const holders = new Map(status.holders.map((holder) => [holder.claimID, toObserved(holder)]));
       const inOrder = () => [...holders.values()].sort((a, b) => (a.token < b.token ? -1 : 1));
       yield inOrder();
       for await (const { event } of follow(session, { name }, status.position, signal)) {

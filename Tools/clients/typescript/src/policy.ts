@@ -2,8 +2,8 @@
 
 import { inspect } from "node:util";
 import type { ErrorCode, LossReason } from "./codes.js";
-import { LeaseholdError, LeaseLostError } from "./errors.js";
-import type { Response } from "./wire.js";
+import { LeaseholdError, LeaseLostError, type Revocation } from "./errors.js";
+import { parseRevocation, type Response } from "./wire.js";
 
 /** How far the time for an attempt grows while all nodes are silent. */
 const MAX_SILENCE_BACKOFF_MS = 4000;
@@ -53,6 +53,11 @@ export function endsStandby(error: unknown, wasAccepted: boolean): boolean {
 export function endReason(error: unknown): LossReason | undefined {
   if (!(error instanceof LeaseholdError) || error.errorClass !== "ended" || error instanceof LeaseLostError) return;
   return (typeof error.details.reason === "string" ? error.details.reason : error.code) as LossReason;
+}
+
+/** Returns who has revoked a claim and why, if an error of the cluster says so. */
+export function revocationOf(error: unknown): Revocation | undefined {
+  return endReason(error) === "revoked" ? parseRevocation((error as LeaseholdError).details) : undefined;
 }
 
 /** For how long a node may be silent before the next one is tried (rule 5). */

@@ -1,5 +1,6 @@
 // Reads leases, services and records. Each read follows `next` to the last page (rule 16).
 
+import { attribution, LeaseholdError } from "./errors.js";
 import type { Requests } from "./requests.js";
 import type { LeaseHolder, LeaseRecord, LeaseStatus, TokenStatus } from "./types.js";
 import {
@@ -12,6 +13,7 @@ import {
   optional,
   parseBody,
   parseHolder,
+  parsePause,
   parseRecord,
   withQuery,
 } from "./wire.js";
@@ -49,6 +51,7 @@ function parseLease(value: unknown): LeaseStatus {
     name: asString(lease.name),
     holders: asArray(lease.holders).map(parseHolder),
     waiterCount: asInteger(lease.waiter_count),
+    pauses: (optional(lease.pauses, asArray) ?? []).map(parsePause),
     position: asDigits(lease.index),
   };
 }
@@ -60,24 +63,33 @@ export async function getLease(requests: Requests, name: string, signal?: AbortS
   return { ...(parts[0] as LeaseStatus), holders: parts.flatMap((part) => part.holders) };
 }
 
-/** Reads the first holder of a lease. Returns undefined if there is none, or if the read fails. */
-export async function findHolder(
-  requests: Requests,
-  name: string,
-  deadline: number,
-  signal: AbortSignal,
-): Promise<LeaseHolder | undefined> {
+/** How long a wait that has timed out, or a transfer, looks for the holder and the pauses. */
+const PEEK_MS = 1000;
+
+/** Reads the first holders and the pauses of a lease. Returns undefined if that takes long, or fails. */
+export async function peek(requests: Requests, name: string, signal?: AbortSignal): Promise<LeaseStatus | undefined> {
   const answer = await requests
     .send({
       method: "GET",
       path: withQuery("lease", { name }),
       allowsEarlyAttempt: true,
-      deadline,
+      deadline: requests.clock.now() + PEEK_MS,
       signal,
       parse: (response) => parseLease(parseBody(response)),
     })
     .catch(() => undefined);
-  return answer?.value.holders[0];
+  return answer?.value;
+}
+
+/** Returns the error that a node gives for the pause that ends last, or undefined if the lease is not paused. */
+export function pausedError(lease: LeaseStatus | undefined): LeaseholdError | undefined {
+  if (!lease?.pauses.length) return undefined;
+  const pause = lease.pauses.reduce((a, b) => ((b.remainingMs ?? Infinity) > (a.remainingMs ?? Infinity) ? b : a));
+  const { prefix, by, note = null, pausedAt, remainingMs = null } = pause;
+  const end = remainingMs === null ? "until it is resumed" : `for another ${Math.ceil(remainingMs / 1000)}s`;
+  const message = `${prefix} is paused ${end}, ${attribution(pause)}; try again when the pause has ended`;
+  const details = { prefix, by, note, paused_at_ms: pausedAt.getTime(), remaining_ms: remainingMs };
+  return new LeaseholdError("paused", message, { details });
 }
 
 export async function checkToken(

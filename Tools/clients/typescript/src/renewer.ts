@@ -2,7 +2,7 @@ import type { Cancel } from "./clock.js";
 import { LeaseholdError } from "./errors.js";
 import type { Failure } from "./failures.js";
 import { Heap } from "./heap.js";
-import { backoff, codeOf, endReason, patienceFor, silenceFor } from "./policy.js";
+import { backoff, codeOf, endReason, patienceFor, revocationOf, silenceFor } from "./policy.js";
 import type { Requests } from "./requests.js";
 import type { Session } from "./session.js";
 import { doNothing } from "./signals.js";
@@ -144,7 +144,7 @@ export class Renewer {
         const grant = result instanceof LeaseholdError ? undefined : result?.grant;
         const reason = codeOf(result) === "denied" ? "unauthorized" : endReason(result);
         if (grant) tenure.extend(sentAt + grant.validForMs);
-        if (reason) tenure.lose(reason);
+        if (reason) tenure.lose(reason, { revocation: revocationOf(result) });
         if (!tenure.needsRenewal()) return;
         if (grant) this.add(tenure);
         else retry(tenure, now);

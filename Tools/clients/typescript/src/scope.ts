@@ -4,9 +4,11 @@ import { Acquisition, type ClaimOptions } from "./acquire.js";
 import type { Cancel } from "./clock.js";
 import type { LossReason } from "./codes.js";
 import { HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
+import { errorType, stopReason } from "./failure-reasons.js";
 import { HeldLease } from "./lease.js";
 import { writeOrDrop } from "./log.js";
 import { backoff, codeOf, endsStandby, isOutage } from "./policy.js";
+import { pausedError, peek } from "./reads.js";
 import { CLEANUP_WAIT_MS, type Session } from "./session.js";
 import { doNothing, isAbortOf, onAbort, pause, waitFor } from "./signals.js";
 import { type Claim, Tenure } from "./tenure.js";
@@ -26,7 +28,7 @@ type Use = "unused" | "used" | "succeeded";
 
 /** How work has ended. It is `aborted` if its error only reports its own signal or loss. */
 export type Outcome<T> = ({ kind: "returned"; value: T } | { kind: "failed" | "aborted"; error: unknown }) & {
-  /** Whether `stopping` had aborted before. */
+  /** Whether `stopping` had aborted before, or the work has asked for a transfer. */
   wasStopped: boolean;
 };
 
@@ -59,6 +61,8 @@ export class Scope {
   readonly #cancels: Cancel[] = [];
   #acquisition: Acquisition | undefined;
   #hasWorkStarted = false;
+  /** The type of the error with which the work has failed. */
+  #errorType: string | undefined;
   /** Set while work runs. */
   #watchdog: Watchdog | undefined;
   /** Lets a closed session close its connections. */
@@ -110,11 +114,14 @@ export class Scope {
       onStillOverdue: (sinceStopMs) => this.#warnOfOverdueWork(sinceStopMs),
     });
     this.#cancels.push(onAbort(stopping, () => this.#watchdog?.beginStop(graceMs)));
+    const wasStopped = () => stopping.aborted || this.#transfers.size > 0;
     try {
       const value = await runWork(work);
-      return { kind: "returned", value, wasStopped: stopping.aborted };
+      return { kind: "returned", value, wasStopped: wasStopped() };
     } catch (error) {
-      return { kind: this.#isAbort(error) ? "aborted" : "failed", error, wasStopped: stopping.aborted };
+      const kind = this.#isAbort(error) ? "aborted" : "failed";
+      if (kind === "failed") this.#errorType = errorType(error);
+      return { kind, error, wasStopped: wasStopped() };
     } finally {
       this.#finish();
     }
@@ -124,8 +131,8 @@ export class Scope {
   resultOf<T>(outcome: Outcome<T>): T {
     if (this.loss) {
       if (outcome.kind !== "failed") throw this.loss;
-      const { leaseName, reason, lastAttempt } = this.loss;
-      throw new LeaseLostError(leaseName, reason, { cause: outcome.error, lastAttempt });
+      const { leaseName, reason, lastAttempt, revocation } = this.loss;
+      throw new LeaseLostError(leaseName, reason, { cause: outcome.error, lastAttempt, revocation });
     }
     if (outcome.kind === "returned") return outcome.value;
     throw outcome.kind === "failed" ? outcome.error : this.signals.stopping.reason;
@@ -140,14 +147,29 @@ export class Scope {
     this.#watchdog?.recordProgress();
   }
 
-  /** Makes a lease unusable, and only then sends its transfer (rule 32). */
+  /**
+   * Makes a lease unusable, and only then sends its transfer (rule 32). That cannot be undone, so a read comes first:
+   * the holder of a paused lease keeps it.
+   */
   transfer<T>(tenure: Tenure, send: () => Promise<T>): Promise<T> {
-    tenure.finish("transferred");
-    this.#session.renewer.remove(tenure);
-    // A listener of the signal can start the release, which must find this transfer.
-    const answer = Promise.resolve().then(send);
+    const { name } = tenure.claim;
+    if (this.#transfers.has(tenure)) throw new LeaseLostError(name, "transferred");
+    const answer = peek(this.#session.requests, name).then((lease) => {
+      try {
+        // If the work has returned meanwhile, the transfer still follows.
+        if (!tenure.isTransferred) tenure.check();
+        const refusal = pausedError(lease);
+        if (refusal) throw refusal;
+      } catch (error) {
+        this.#transfers.delete(tenure);
+        throw error;
+      }
+      tenure.finish("transferred");
+      this.#session.renewer.remove(tenure);
+      this.signals.interrupt(new LeaseholdError("stopped", `${name} is being transferred`));
+      return send();
+    });
     this.#transfers.set(tenure, answer.catch(doNothing));
-    this.signals.interrupt(new LeaseholdError("stopped", `${tenure.claim.name} is being transferred`));
     return answer;
   }
 
@@ -202,7 +224,14 @@ export class Scope {
   #sendRelease(claim: Claim, use: Use, deadline: number): Promise<LossReason | undefined> {
     if (use === "unused") return this.#session.releaseUnused(claim);
     if (use === "succeeded") return this.#session.releaseWithSuccess(claim, deadline);
-    return this.#session.release(claim);
+    return this.#session.release(claim, this.#failureReason());
+  }
+
+  /** Returns undefined unless the work has failed or hung, or is a job that was stopped (rule 12). */
+  #failureReason(): string | undefined {
+    if (this.loss?.reason === "hung") return "the work has hung";
+    if (this.#errorType) return this.#errorType;
+    return this.#options.job && stopReason(this.loss ?? this.signals.stopping.reason);
   }
 
   #isAbort(error: unknown): boolean {
@@ -219,7 +248,7 @@ export class Scope {
     this.#watchdog = undefined;
     for (const cancel of this.#cancels.splice(0)) cancel();
     for (const tenure of this.#tenures) {
-      tenure.finish("released");
+      tenure.finish(this.#transfers.has(tenure) ? "transferred" : "released");
       this.#session.renewer.remove(tenure);
     }
     if (this.signals.interruption.aborted) return;

@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from "./clock.js";
 import type { LossReason } from "./codes.js";
 import type { Endpoint } from "./endpoint.js";
+import { reasonHeaders } from "./failure-reasons.js";
 import { LocalQueues } from "./local-queues.js";
 import { codeOf, endReason, messageOf, silenceFor } from "./policy.js";
 import { setImmediate } from "./real-time.js";
@@ -109,13 +110,13 @@ export class Session {
   }
 
   /** Releases a claim in the background. Resolves to the reason of its end, or to undefined after a failure. */
-  release(claim: Claim): Promise<LossReason | undefined> {
-    return this.#cleanUp("release", claim, { claim: claim.claim });
+  release(claim: Claim, failureReason?: string): Promise<LossReason | undefined> {
+    return this.#cleanUp("release", claim, { claim: claim.claim }, { headers: reasonHeaders(failureReason) });
   }
 
   /** Like `release`, but records the success of a job, and keeps trying at least until a time. */
   releaseWithSuccess(claim: Claim, until: number): Promise<LossReason | undefined> {
-    return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: true }, until);
+    return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: true }, { earliestDeadline: until });
   }
 
   /** Ends a claim whose work has not started. For a job, a release would count as a failed attempt (rule 31). */
@@ -153,13 +154,14 @@ export class Session {
     path: string,
     { name, cluster, ttlMs }: Omit<Claim, "claim">,
     keys: object,
-    earliestDeadline = -Infinity,
+    { earliestDeadline = -Infinity, headers = {} } = {},
   ): Promise<LossReason | undefined> {
     const timeoutMs = Math.max(this.requests.timeoutMs, Math.min(MAX_CLEANUP_MS, 2 * ttlMs));
     const cleanup = this.requests
       .send({
         method: "POST",
         path,
+        headers,
         body: JSON.stringify({ name, ...keys }),
         change: "repeatable",
         allowsEarlyAttempt: true,

@@ -1,6 +1,6 @@
 import type { Cancel, Clock } from "./clock.js";
 import type { LossReason } from "./codes.js";
-import { type FailedAttempt, LeaseLostError } from "./errors.js";
+import { LeaseLostError, type LossDetails } from "./errors.js";
 import { type Failure, Failures } from "./failures.js";
 
 /** A claim that the cluster has accepted. */
@@ -43,6 +43,11 @@ export class Tenure {
     this.validUntil = this.#limit(validUntil);
     this.#onLoss = onLoss;
     this.#cancelTimer = this.#startTimer();
+  }
+
+  /** Whether its holder has given it up for a transfer. */
+  get isTransferred(): boolean {
+    return this.#finishedAs === "transferred" && !this.loss && !this.interruption;
   }
 
   /** Reads the clock, because a blocked event loop has run no timers (rule 2). */
@@ -120,12 +125,12 @@ export class Tenure {
     this.recordFailure();
     if (this.#isGivenUp) this.lose("hung");
     else if (this.#longestGapMs >= this.claim.ttlMs / 2) this.lose("process_paused");
-    else this.lose("expired_locally", this.#failures?.explainLoss());
+    else this.lose("expired_locally", { lastAttempt: this.#failures?.explainLoss() });
   }
 
-  lose(reason: LossReason, lastAttempt?: FailedAttempt): void {
+  lose(reason: LossReason, details: LossDetails = {}): void {
     if (this.loss || this.#finishedAs) return;
-    this.loss = new LeaseLostError(this.claim.name, reason, { lastAttempt });
+    this.loss = new LeaseLostError(this.claim.name, reason, details);
     this.#cancelTimer();
     this.#onLoss(this.loss);
     this.#requests?.abort(this.loss);

@@ -2,7 +2,7 @@
 
 // The options and results of the public interface. They need no types of Node.js.
 
-import type { LeaseLostError } from "./errors.js";
+import type { LeaseLostError, Revocation } from "./errors.js";
 
 /** A value or the content of a record. A string is stored as UTF-8. */
 export type Data = string | Uint8Array;
@@ -150,7 +150,7 @@ export type JobResult<T> =
   | { readonly ran: true; readonly occurrence: string; readonly value: T }
   | { readonly ran: false; readonly occurrence: string; readonly skippedBy: JobRun };
 
-/** A successful run of a job. */
+/** A successful run of a job. If the cluster remembers only its occurrence, `holder` is empty, and all numbers are 0. */
 export interface JobRun extends Pick<LeaseHolder, "token" | "claimID"> {
   /** The label of the client that has done the work. */
   readonly holder: string;
@@ -231,9 +231,10 @@ export interface Lease {
    */
   update(value: Data, options?: CallOptions): Promise<void>;
   /**
-   * Gives the lease to a claim in its queue, and returns the new token. Both signals abort first, and the lease stays
-   * unusable even if the transfer fails.
-   * @throws `transfer_refused`; `LeaseLostError`
+   * Gives the lease to a claim in its queue, and returns the new token. Stop using the resource first. If the lease is
+   * paused, it stays held. Otherwise both signals abort before the request is sent, and the lease stays unusable even
+   * if the transfer fails.
+   * @throws `paused`; `transfer_refused`; `LeaseLostError`
    */
   transfer(claimID: string): Promise<bigint>;
 }
@@ -295,10 +296,34 @@ export interface ObservedHolder {
   readonly valueText: string;
 }
 
-/** A holder at the time of a read. */
+/** A holder at the time of a read. The properties after `remainingMs` are undefined in `members`. */
 export interface LeaseHolder extends ObservedHolder {
   /** The time until the claim expires without a renewal. */
   readonly remainingMs: number;
+  /** The identity that the cluster has verified. Undefined without authentication. */
+  readonly identity: string | undefined;
+  /** The occurrence, if the holder runs a job. */
+  readonly occurrence: string | undefined;
+  /** When it got the lease. Undefined if a node of version 0.1 has answered. */
+  readonly grantedAt: Date | undefined;
+  /** How long it has held the lease. Undefined like `grantedAt`. */
+  readonly durationMs: number | undefined;
+  /** Set if an administrator has revoked the claim, which has not ended yet. */
+  readonly revocation: Revocation | undefined;
+}
+
+/** While it lasts, no lease under its prefix is granted. */
+export interface Pause {
+  /** The beginning of the paused names. */
+  readonly prefix: string;
+  /** Who has paused them. */
+  readonly by: string;
+  /** Why, if they have given a reason. */
+  readonly note: string | undefined;
+  /** When the pause began. */
+  readonly pausedAt: Date;
+  /** The time until its end. Undefined if only `leasehold resume` ends it. */
+  readonly remainingMs: number | undefined;
 }
 
 /** The state of a lease at one moment. */
@@ -309,6 +334,8 @@ export interface LeaseStatus {
   readonly holders: readonly LeaseHolder[];
   /** The length of the queue. */
   readonly waiterCount: number;
+  /** The pauses that apply to the lease. */
+  readonly pauses: readonly Pause[];
   /** Pass it to `watch` as `after`, to get every change after this read. */
   readonly position: string;
 }

@@ -2,8 +2,8 @@
 
 import { types } from "node:util";
 import { ERROR_CLASSES, type ErrorCode } from "./codes.js";
-import { HeldError, LeaseholdError } from "./errors.js";
-import type { Data, JobRun, LeaseHolder, LeaseRecord } from "./types.js";
+import { HeldError, LeaseholdError, type Revocation } from "./errors.js";
+import type { Data, JobRun, LeaseHolder, LeaseRecord, Pause } from "./types.js";
 
 export type JSONObject = Record<string, unknown>;
 
@@ -132,7 +132,28 @@ export function parseHolder(element: unknown): LeaseHolder {
     value,
     valueText: decodeText(value),
     remainingMs: asInteger(holder.remaining_ms),
+    identity: optional(holder.identity, asString),
+    occurrence: optional(holder.occurrence, asString),
+    grantedAt: optional(holder.granted_at_ms, (ms) => new Date(asInteger(ms))),
+    durationMs: optional(holder.duration_ms, asInteger),
+    revocation: parseRevocation(optional(holder.revocation, asObject) ?? {}),
   });
+}
+
+/** Returns undefined if the cluster has named no author. It never throws, because a loss must be reported anyway. */
+export function parseRevocation({ by, note }: Readonly<JSONObject>): Revocation | undefined {
+  return typeof by === "string" ? { by, note: typeof note === "string" ? note : undefined } : undefined;
+}
+
+export function parsePause(element: unknown): Pause {
+  const pause = asObject(element);
+  return {
+    prefix: asString(pause.prefix),
+    by: asString(pause.by),
+    note: optional(pause.note, asString),
+    pausedAt: new Date(asInteger(pause.paused_at_ms)),
+    remainingMs: optional(pause.remaining_ms, asInteger),
+  };
 }
 
 export function parseJobRun(run: JSONObject): JobRun {

@@ -74,6 +74,7 @@ export function grant(name, validMs = 3000) {
 export function healthy({ path, body }) {
   if (path === "acquire") return grant(body.name);
   if (path === "renew-batch") return { claims: body.claims.map(({ name }) => grant(name)) };
+  if (path.startsWith("lease?")) return { name: "a", holders: [], waiter_count: 0, index: 1 };
   return { released: true, version: "1" };
 }
 

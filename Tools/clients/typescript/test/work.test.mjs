@@ -227,6 +227,7 @@ test("no release overtakes a transfer, and a refused transfer leaves the lease u
     attempt.path === "transfer" ? pause(clock, 100).then(() => refusal(409, "transfer_refused")) : healthy(attempt),
   );
   const transfer = observe(lease.transfer("c5"));
+  await clock.advance(0);
   assert.throws(lease.check, { reason: "transferred" });
   finish(7);
   await clock.advance(99);
@@ -234,6 +235,34 @@ test("no release overtakes a transfer, and a refused transfer leaves the lease u
   await clock.advance(1);
   assert.deepEqual([transfer.error.code, outcome, count(sent, "release")], ["transfer_refused", { value: 7 }, 1]);
   assert.throws(lease.check, /by starting a transfer/);
+});
+
+test("a transfer follows even if the work returns during the read before it", async () => {
+  const { clock, sent, lease, finish } = await startWork({}, (attempt) =>
+    attempt.path === "transfer" ? { token: "9" } : healthy(attempt),
+  );
+  const transfer = observe(lease.transfer("c5"));
+  finish();
+  await clock.advance(0);
+  assert.deepEqual([transfer, count(sent, "release")], [{ value: 9n }, 0]);
+});
+
+test("a release names the type of what the work has thrown, in a form that any header accepts", async () => {
+  const named = (name) => new (Object.defineProperty(class extends Error {}, "name", { value: name }))("secret");
+  const hostile = Object.create(Object.defineProperty({}, "constructor", { get: assert.fail }));
+  for (const [error, reason] of [
+    [Object.assign(new RangeError("secret"), { name: "secret" }), "RangeError"],
+    [new DOMException("secret", "TimeoutError"), "TimeoutError"],
+    ["secret", "String"],
+    [undefined, "undefined"],
+    [hostile, "object"],
+    [named(`Größe\r\n${"x".repeat(200)}`), `Gr??e??${"x".repeat(121)}`],
+  ]) {
+    const { clock, sent, fail } = await startWork();
+    fail(error);
+    await clock.advance(0);
+    assert.equal(sent.find(({ path }) => path === "release").headers["Leasehold-Failure-Reason"], reason);
+  }
 });
 
 test("a failing leader releases, and backs off up to 30 s", async () => {

@@ -143,7 +143,7 @@ class Claim:
     operations: collections.deque[Callable[[float], None]] = field(default_factory=collections.deque)
     operation_request: Request | None = None
     last_update: Request | None = None
-    #: Whether a transfer is in flight. A release could overtake it.
+    #: Whether a transfer is in flight, or the read before it. A release could overtake it.
     is_transferring: bool = False
     #: The callers that wait for the release or cancel in flight.
     close_tickets: list[Any] = field(default_factory=list)
@@ -152,6 +152,8 @@ class Claim:
     revealed_loss: str | None = None
     #: Whether the work of a job has returned by itself. The caller sets it before it ends the tenure.
     is_job_complete: bool = False
+    #: Why the work has failed, for the release. The caller sets it before it ends the tenure.
+    failure_reason: str | None = None
     #: Whether the cluster has confirmed the release that records the success.
     is_success_recorded: bool = False
     #: Why that release has failed.

@@ -20,7 +20,7 @@ from .claim import (
     validity_end,
 )
 from .cleanups import Cleanups
-from .errors import HeldError, LeaseholdError, ends_wait
+from .errors import HeldError, LeaseholdError, Revocation, ends_wait, parse_revocation
 from .instances import random_id
 from .messages import Completed, Effect, Lost, Notice, encode_json, encode_value, format_duration
 from .records import read_record
@@ -123,11 +123,18 @@ class ClaimTable:
         elif ticket is not None:
             self._effects.append(Completed(ticket, claim.revealed_loss))
 
-    def lose(self, claim: Claim, reason: str, now: float, grace_until: float | None = None) -> None:
+    def lose(
+        self,
+        claim: Claim,
+        reason: str,
+        now: float,
+        grace_until: float | None = None,
+        revocation: Revocation | None = None,
+    ) -> None:
         """Ends the tenure of a claim, and reports the loss unless its block has ended first."""
         if claim.tenure is None:
             return
-        ending = claim.tenure.lose(reason, now, grace_until)
+        ending = claim.tenure.lose(reason, now, grace_until, revocation)
         if claim.phase is Phase.READING:
             self.cleanups.release(claim, now)
             self._queue_again(claim, LeaseholdError("unreachable", f"{claim.options.name} ended unused"), now)
@@ -157,13 +164,11 @@ class ClaimTable:
         self._schedule(claim, math.inf, now)
 
     def begin_transfer(self, claim: Claim, tenure: Tenure, now: float) -> None:
-        """Ends a tenure without a loss and without a release. Raises if it has ended before."""
-        if ending := tenure.ending_for_work(now):
-            raise ending.error(tenure.name)
+        """Ends a tenure without a loss and without a release."""
         tenure.finish(now, "transferred")
-        self._stop_renewing(claim, now)
+        if claim.phase is Phase.HELD:
+            self._stop_renewing(claim, now)
         self._discard_exit_time(claim)
-        claim.is_transferring = True
 
     def end_transfer(self, claim: Claim, now: float) -> None:
         """Sends the release that has waited for the result of a transfer."""
@@ -543,7 +548,7 @@ class ClaimTable:
             self._update_exit_time(claim)
             self._schedule_renewal(claim, tenure, now)
         elif status.error and reason:
-            self.lose(claim, reason, now, grace_end(status.error, started_at))
+            self.lose(claim, reason, now, grace_end(status.error, started_at), parse_revocation(status.error.details))
         elif status.error and status.error.code in ("denied", "unauthenticated"):
             # The lease stays held until its time has passed, but cannot be renewed.
             self.lose(claim, "unauthorized", now, tenure.valid_until)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 from typing import Any
 
 from .claim import Claim, Phase, end_reason
@@ -16,11 +17,19 @@ PATIENCE = 1.0
 _CLEANUP_SECONDS = (10.0, 60.0)
 #: The most seconds for which the validity of a lease extends the release that records a success.
 _MAX_SUCCESS_SECONDS = 300.0
+#: The cluster keeps no more of the reason of a failure.
+_MAX_REASON_LENGTH = 128
 
 
 def success_seconds(claim: Claim, now: float) -> float:
     """Returns for how long to keep trying to record the success of a job (rule 31). Zero for other claims."""
     return min(claim.tenure.valid_until - now, _MAX_SUCCESS_SECONDS) if claim.tenure and claim.has_succeeded else 0.0
+
+
+def _reason_fields(reason: str | None) -> dict[str, str]:
+    """Returns the header for the reason of a failure. Any node and any proxy accepts its value."""
+    value = re.sub("[^ -~]", "?", reason or "")[:_MAX_REASON_LENGTH].strip()
+    return {"Leasehold-Failure-Reason": value} if value else {}
 
 
 class Cleanups:
@@ -90,6 +99,7 @@ class Cleanups:
                 encode_json(body),
                 now + seconds,
                 handle_result,
+                fields=_reason_fields(claim.failure_reason if claim else None),
                 is_change=True,
                 is_repeatable=True,
                 cluster=cluster,

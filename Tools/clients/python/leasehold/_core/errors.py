@@ -16,6 +16,7 @@ _OWN_CLASSES: dict[str, ErrorClass] = {
     "client_limit_reached": "busy",
     "cluster_rolled_back": "busy",
     "held": "busy",
+    "paused": "busy",
     "request_expired": "busy",
     "no_quorum": "unavailable",
     "unreachable": "unavailable",
@@ -63,6 +64,24 @@ class FailedAttempt(NamedTuple):
         return f"{_CAUSES[self.cause]} (last attempt at {self.node}: {self.error})"
 
 
+class Revocation(NamedTuple):
+    """Who has revoked a lease, and why."""
+
+    #: The verified identity of the administrator, or else the name that they have given.
+    by: str
+    #: None if they have given no reason.
+    note: str | None = None
+
+    def __str__(self) -> str:
+        return f"by {self.by}: {self.note}" if self.note else f"by {self.by}"
+
+
+def parse_revocation(answer: dict[str, Any]) -> Revocation | None:
+    """Reads the keys `by` and `note`. Returns None if the cluster has named no author."""
+    by, note = answer.get("by"), answer.get("note")
+    return Revocation(str(by), str(note) if note else None) if by else None
+
+
 class LeaseholdError(Exception):
     """A request failed. It changed nothing, unless its class is `unknown` or the lease was lost meanwhile."""
 
@@ -78,7 +97,7 @@ class LeaseholdError(Exception):
         self.error_class: ErrorClass = error_class or _OWN_CLASSES.get(code, "final")
         #: What happened and what to do, for people.
         self.message = message
-        #: Further keys of the response, such as `remaining_ms`.
+        #: Further keys of the response, such as `remaining_ms`, or `by` and `note` with the code `paused`.
         self.details = details or {}
 
     def __str__(self) -> str:
@@ -99,18 +118,23 @@ class LeaseLostError(LeaseholdError):
 
     __module__ = "leasehold"
 
-    def __init__(self, name: str, reason: str, last_attempt: FailedAttempt | None = None) -> None:
+    def __init__(
+        self, name: str, reason: str, last_attempt: FailedAttempt | None = None, revocation: Revocation | None = None
+    ) -> None:
+        explanation = f"it was revoked {revocation}" if revocation else _LOSS_REASONS.get(reason, reason)
         detail = f": {last_attempt}" if last_attempt else ""
-        super().__init__("lost", f"the lease {name} was lost: {_LOSS_REASONS.get(reason, reason)}{detail}")
+        super().__init__("lost", f"the lease {name} was lost: {explanation}{detail}")
         #: The lease.
         self.name = name
         #: Why it was lost, such as `expired_locally`, `process_paused` or `revoked`.
         self.reason = reason
         #: Why the renewals have failed, if the reason is `expired_locally`.
         self.last_attempt = last_attempt
+        #: Who has revoked the lease and why, if the reason is `revoked` and the cluster has said so.
+        self.revocation = revocation
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return type(self), (self.name, self.reason, self.last_attempt), self.__dict__
+        return type(self), (self.name, self.reason, self.last_attempt, self.revocation), self.__dict__
 
 
 def error_from_json(answer: dict[str, Any], status: int = 200) -> LeaseholdError:

@@ -11,12 +11,13 @@ from . import calls
 from .activity import Activity
 from .claim import Claim, Options, end_reason
 from .core import Core
-from .errors import HeldError, LeaseholdError, LeaseLostError
+from .errors import HeldError, LeaseholdError, LeaseLostError, parse_revocation
 from .messages import Changed, Completed, LossPolicyDue, Notice
 from .requests import Result
+from .results import paused_error
 from .tenure import Tenure
 
-#: For how many seconds a wait that has timed out tries to read the holder.
+#: For how many seconds a wait that has timed out, or a transfer, tries to read the holder and the pauses.
 _HOLDER_READ_TIMEOUT = 1.0
 #: After how many seconds work without a grace is overdue, once it should stop.
 _STOP_TIMEOUT = 10.0
@@ -150,18 +151,41 @@ class Hold(Activity):
         self._handle_loss(None, error, now)
 
     def transfer(self, claim: Claim, tenure: Tenure, successor: str, ticket: Any, now: float) -> None:
-        """Signals the work, and then passes a lease to a waiting claim."""
+        """Signals the work, and then passes a lease to a waiting claim.
 
-        def handle_result(result: Result, now: float) -> None:
-            reason = result.error and end_reason(result.error)
-            error = LeaseLostError(tenure.name, reason) if reason else result.error
+        The signal cannot be undone, so a read comes first: the holder of a paused lease keeps it.
+        """
+
+        def finish(error: LeaseholdError | None, now: float) -> None:
+            tenure.is_transfer_planned = False
             self.core.effects.append(Completed(ticket, error=error))
             self.core.claims.end_transfer(claim, now)
 
-        self.core.claims.begin_transfer(claim, tenure, now)
-        self._begin_grace(now)
-        self.core.effects.append(Changed(self))
-        self.core.holder.transfer(claim, successor, handle_result, now)
+        def handle_result(result: Result, now: float) -> None:
+            error = result.error
+            if error and (reason := end_reason(error)):
+                error = LeaseLostError(tenure.name, reason, revocation=parse_revocation(error.details))
+            finish(error, now)
+
+        def handle_pages(pages: Any, _: Any, now: float) -> None:
+            if (ending := tenure.ending_for_work(now)) and not tenure.is_transferred:
+                return finish(ending.error(tenure.name), now)
+            if pages and (refusal := paused_error(pages[0])):
+                return finish(refusal, now)
+            self.core.claims.begin_transfer(claim, tenure, now)
+            self._begin_grace(now)
+            self.core.effects.append(Changed(self))
+            self.core.holder.transfer(claim, successor, handle_result, now)
+
+        if ending := tenure.ending_for_work(now):
+            raise ending.error(tenure.name)
+        if claim.is_transferring:
+            raise LeaseLostError(tenure.name, "transferred")
+        claim.is_transferring = tenure.is_transfer_planned = True
+        self._read_lease(tenure.name, handle_pages, now)
+
+    def _read_lease(self, name: str, ticket: Any, now: float) -> None:
+        self.core.calls.start(calls.get(name), min(_HOLDER_READ_TIMEOUT, self.options.timeout), ticket, now)
 
     # Acquiring
 
@@ -213,9 +237,10 @@ class Hold(Activity):
                     holder=holder.label, token=str(holder.token), remaining_ms=round(holder.remaining * 1000)
                 )
             if self._ticket is not None:
-                self._fail(error, now)
+                refusal = paused_error(pages[0]) if pages else None
+                self._fail(refusal or error, now)
 
-        self.core.calls.start(calls.get(name), min(_HOLDER_READ_TIMEOUT, self.options.timeout), handle_pages, now)
+        self._read_lease(name, handle_pages, now)
 
     def _fail(self, error: BaseException | None, now: float) -> None:
         ticket, self._ticket = self._ticket, None

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import collections
-import dataclasses
 from typing import Any
 
 from . import calls
 from .errors import LeaseholdError
 from .messages import Changed
-from .results import Change, Holder
+from .results import Change
 from .subscription import Subscription
 from .timers import backoff
 
@@ -21,7 +20,7 @@ class Observation(Subscription):
         super().__init__(None, name, None, timeout)
         self.events = collections.deque(maxlen=1)
         self._call = calls.get(name)
-        self._reported: list[Holder] | None = None
+        self._reported: list[tuple[int, bytes]] | None = None
         self._is_reading = self._is_outdated = False
         self._read_failures = 0
 
@@ -63,7 +62,7 @@ class Observation(Subscription):
             return self.core.timers.set(self._read_holders, now + pause)
         self._is_reading, self._read_failures = False, 0
         holders = sorted(self._call.combine(pages).holders, key=lambda holder: holder.token)
-        comparable = [dataclasses.replace(holder, remaining=0.0) for holder in holders]
+        comparable = [(holder.token, holder.value) for holder in holders]
         if comparable != self._reported:
             self._reported = comparable
             self.events.append(tuple(holders))

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Callable
 
 from .claim import Claim, RecordState, end_reason, grace_end
-from .errors import LeaseholdError
+from .errors import LeaseholdError, Revocation, parse_revocation
 from .messages import Completed, Effect, Response, encode_json, encode_value, path_with_query
 from .requests import Request, RequestTable, Result
 from .tenure import Tenure
@@ -75,7 +75,10 @@ class HolderOperations:
     """What a holder does under its claim. Updates, saves and reads take turns, so that none overtakes another."""
 
     def __init__(
-        self, requests: RequestTable, lose: Callable[[Claim, str, float, float | None], None], effects: list[Effect]
+        self,
+        requests: RequestTable,
+        lose: Callable[[Claim, str, float, float | None, Revocation | None], None],
+        effects: list[Effect],
     ) -> None:
         self._requests = requests
         self._lose = lose
@@ -140,7 +143,7 @@ class HolderOperations:
         claim, tenure, error = operation.claim, operation.tenure, result.error
         claim.operation_request = None
         if error is not None and (reason := end_reason(error)):
-            self._lose(claim, reason, now, grace_end(error, result.started_at))
+            self._lose(claim, reason, now, grace_end(error, result.started_at), parse_revocation(error.details))
         if error is not None and (ending := tenure.ending_for_work(now)):
             error = ending.error(tenure.name)
         self._effects.append(Completed(operation.ticket, result.value, error))

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
+from .errors import LeaseholdError, Revocation, parse_revocation
 from .messages import decode_bytes
 
 Value = TypeVar("Value")
@@ -12,7 +14,7 @@ Value = TypeVar("Value")
 
 @dataclass(frozen=True)
 class Holder:
-    """A holder of a lease, or a member of a service."""
+    """A holder of a lease, or a member of a service. The fields after `remaining` are None in `members`."""
 
     #: The label that the holder has chosen, by default `host:pid`.
     label: str
@@ -24,6 +26,32 @@ class Holder:
     value: bytes
     #: In how many seconds the claim ends unless it is renewed.
     remaining: float
+    #: The identity that the cluster has verified. None without authentication.
+    identity: str | None = None
+    #: The occurrence, if the holder runs a job.
+    occurrence: str | None = None
+    #: When it got the lease, in seconds since 1970. None if a node of version 0.1 has answered.
+    granted_at: float | None = None
+    #: For how many seconds it has held the lease. None like `granted_at`.
+    duration: float | None = None
+    #: Set if an administrator has revoked the claim, which has not ended yet.
+    revocation: Revocation | None = None
+
+
+@dataclass(frozen=True)
+class Pause:
+    """While it lasts, no lease under its prefix is granted."""
+
+    #: The beginning of the paused names.
+    prefix: str
+    #: Who has paused them.
+    by: str
+    #: Why, or None.
+    note: str | None
+    #: When the pause began, in seconds since 1970.
+    paused_at: float
+    #: In how many seconds it ends. None if only `leasehold resume` ends it.
+    remaining: float | None
 
 
 @dataclass(frozen=True)
@@ -40,6 +68,8 @@ class LeaseStatus:
     record_version: int | None
     #: A watch with this as `after` reports every change that the read has not seen.
     position: str
+    #: The pauses that apply to the lease.
+    pauses: tuple[Pause, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -77,7 +107,7 @@ class Change:
 
 @dataclass(frozen=True)
 class JobRun:
-    """A successful run of a scheduled job."""
+    """A successful run of a scheduled job. If the cluster remembers only its occurrence, all fields are empty or 0."""
 
     #: The label of its holder.
     holder: str
@@ -119,7 +149,39 @@ def parse_holder(answer: dict[str, Any]) -> Holder:
         str(answer["claim"]),
         decode_bytes(answer, "value"),
         int(answer["remaining_ms"]) / 1000,
+        answer.get("identity"),
+        answer.get("occurrence"),
+        _seconds(answer.get("granted_at_ms")),
+        _seconds(answer.get("duration_ms")),
+        parse_revocation(answer.get("revocation") or {}),
     )
+
+
+def _seconds(milliseconds: int | None) -> float | None:
+    return None if milliseconds is None else int(milliseconds) / 1000
+
+
+def _parse_pause(answer: dict[str, Any]) -> Pause:
+    paused_at, remaining = int(answer["paused_at_ms"]) / 1000, _seconds(answer["remaining_ms"])
+    return Pause(str(answer["prefix"]), str(answer["by"]), answer["note"], paused_at, remaining)
+
+
+def paused_error(lease: LeaseStatus) -> LeaseholdError | None:
+    """Returns the error that a node gives for the pause that ends last, or None if the lease is not paused."""
+    if not lease.pauses:
+        return None
+    pause = max(lease.pauses, key=lambda pause: math.inf if pause.remaining is None else pause.remaining)
+    end = "until it is resumed" if pause.remaining is None else f"for another {math.ceil(pause.remaining)} s"
+    note = f": {pause.note}" if pause.note else ""
+    message = f"{pause.prefix} is paused {end}, by {pause.by}{note}; try again when the pause has ended"
+    details = {
+        "prefix": pause.prefix,
+        "by": pause.by,
+        "note": pause.note,
+        "paused_at_ms": round(pause.paused_at * 1000),
+        "remaining_ms": None if pause.remaining is None else round(pause.remaining * 1000),
+    }
+    return LeaseholdError("paused", message, details)
 
 
 def parse_lease(answer: dict[str, Any]) -> LeaseStatus:
@@ -131,6 +193,7 @@ def parse_lease(answer: dict[str, Any]) -> LeaseStatus:
         int(answer["waiter_count"]),
         None if version is None else int(version),
         str(int(answer["index"])),
+        tuple(map(_parse_pause, answer.get("pauses") or ())),
     )
 
 

@@ -6,7 +6,7 @@ import math
 from typing import NamedTuple
 
 from .causes import Failure, explain_loss
-from .errors import FailedAttempt, LeaseLostError
+from .errors import FailedAttempt, LeaseLostError, Revocation
 
 
 class Ending(NamedTuple):
@@ -16,10 +16,11 @@ class Ending(NamedTuple):
     #: False after the end of its block, and after a transfer.
     is_loss: bool
     last_attempt: FailedAttempt | None = None
+    revocation: Revocation | None = None
 
     def error(self, name: str) -> LeaseLostError:
         """The error for a use of the lease with this name."""
-        return LeaseLostError(name, self.reason, self.last_attempt)
+        return LeaseLostError(name, self.reason, self.last_attempt, self.revocation)
 
 
 #: Ends a tenure for its work, but not for the client, which goes on renewing. Compared by identity.
@@ -41,6 +42,8 @@ class Tenure:
         self.valid_until = valid_until
         self.record: bytes | None = None
         self.record_version: str | None = None
+        #: Whether its holder has asked for a transfer. If the work returns before that is sent, it still follows.
+        self.is_transfer_planned = False
         self._ending: dict[None, Ending] = {}
         #: Why the renewals for overdue work have ended.
         self._overdue_ending: dict[None, Ending] = {}
@@ -113,12 +116,16 @@ class Tenure:
 
     def finish(self, now: float, reason: str = "released") -> Ending:
         """Ends the tenure without a loss. Returns the first ending."""
+        if self.is_transfer_planned:
+            reason = "transferred"
         self._end(Ending(reason, False), now)
         return self._ending[None]
 
-    def lose(self, reason: str, now: float, grace_until: float | None = None) -> Ending:
+    def lose(
+        self, reason: str, now: float, grace_until: float | None = None, revocation: Revocation | None = None
+    ) -> Ending:
         """Ends the tenure. Nobody else gets the lease before `grace_until`. Returns why the renewals have ended."""
-        loss = Ending(reason, True)
+        loss = Ending(reason, True, revocation=revocation)
         ending = self._end(loss, now)
         if ending is loss:
             self.valid_until = now if grace_until is None else grace_until

@@ -57,6 +57,18 @@ def test_rule31_success_skips_only_its_own_occurrence(lab):
     check_skipped(job(lab, driver), first)
 
 
+def test_rule31_occurrence_that_is_only_remembered_as_a_hash_is_skipped(lab):
+    caller = lab.caller()
+    # A job remembers eight successes in full.
+    for number in range(10):
+        claim = caller.post("acquire", name=lab.name, ttl="1m", occurrence=f"day-{number}")["claim"]
+        caller.post("release", name=lab.name, claim=claim, succeeded=True)
+    call = job(lab, lab.start(), once_for="day-0")
+    wait_for(lambda: call.done or call.tenures, TIMEOUT, "the end of the job")
+    assert not call.tenures, "the occurrence has run twice"
+    assert (call.result()["ran"], call.result()["token"]) == (False, "0")
+
+
 def test_rule31_attempts_can_be_limited(lab):
     driver = lab.start()
     job(lab, driver, max_attempts=2, fail_names=[lab.name]).error("work_failed")

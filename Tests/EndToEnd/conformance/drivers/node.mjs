@@ -21,7 +21,8 @@ function describe(error) {
   if (error instanceof WorkFailed) return { code: "work_failed", message };
   if (error instanceof LeaseholdError) {
     const { code, errorClass, reason, holder } = error;
-    return { code: code === "stopped" ? "cancelled" : code, class: errorClass, message, reason, holder };
+    const { by, note } = error.revocation ?? error.details;
+    return { code: code === "stopped" ? "cancelled" : code, class: errorClass, message, reason, holder, by, note };
   }
   if (error.name === "AbortError") return { code: "cancelled", message };
   if (error instanceof TypeError || error instanceof RangeError) return { code: "usage", message };
@@ -251,10 +252,18 @@ const operations = {
     await handles.get(command.target).update(command.value, { signal });
   },
   async get({ name }, signal) {
-    const { holders, waiterCount } = await client.get(name, { signal });
+    const { holders, waiterCount, pauses } = await client.get(name, { signal });
     return {
-      holders: holders.map(describeHolder),
+      holders: holders.map((holder) => ({
+        ...describeHolder(holder),
+        identity: holder.identity ?? null,
+        occurrence: holder.occurrence ?? null,
+        granted_at_ms: holder.grantedAt?.getTime() ?? null,
+        duration_ms: holder.durationMs ?? null,
+        revocation: holder.revocation ?? null,
+      })),
       waiter_count: waiterCount,
+      pauses: pauses.map(({ prefix, by, note }) => ({ prefix, by, note })),
     };
   },
   async list({ prefix }, signal) {

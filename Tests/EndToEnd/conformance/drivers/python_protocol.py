@@ -60,12 +60,16 @@ def describe(error):
     """Returns the key `error` of `done`."""
     if isinstance(error, leasehold.LeaseholdError):
         code = "cancelled" if error.code == "stopped" else error.code
+        revocation = getattr(error, "revocation", None)
+        author = revocation._asdict() if revocation else error.details
         return {
             "code": code,
             "message": error.message,
             "reason": getattr(error, "reason", None),
             "class": error.error_class,
             "holder": error.details.get("holder"),
+            "by": author.get("by"),
+            "note": author.get("note"),
         }
     codes = {"WorkFailed": "work_failed", "CancelledError": "cancelled", "ValueError": "usage", "TypeError": "usage"}
     return {"code": codes.get(type(error).__name__, "driver_failed"), "message": repr(error)}
@@ -118,6 +122,24 @@ def cycle_block(client, command, number):
 
 def describe_holders(holders):
     return [{"token": str(holder.token), "value": text(holder.value)} for holder in holders]
+
+
+def describe_lease(status):
+    details = [
+        {
+            "identity": holder.identity,
+            "occurrence": holder.occurrence,
+            "granted_at_ms": holder.granted_at and round(holder.granted_at * 1000),
+            "duration_ms": holder.duration and round(holder.duration * 1000),
+            "revocation": holder.revocation and holder.revocation._asdict(),
+        }
+        for holder in status.holders
+    ]
+    return {
+        "holders": [holder | more for holder, more in zip(describe_holders(status.holders), details)],
+        "waiter_count": status.waiter_count,
+        "pauses": [{"prefix": pause.prefix, "by": pause.by, "note": pause.note} for pause in status.pauses],
+    }
 
 
 def describe_job(result):
@@ -175,10 +197,7 @@ def simple_call(client, call):
         case "check":
             return client.check(name, int(command["token"])), lambda _: {"is_current": True}
         case "get":
-            return client.get(name), lambda status: {
-                "holders": describe_holders(status.holders),
-                "waiter_count": status.waiter_count,
-            }
+            return client.get(name), describe_lease
         case "list":
             return client.list(command["prefix"]), lambda leases: {"names": [lease.name for lease in leases]}
         case "members":

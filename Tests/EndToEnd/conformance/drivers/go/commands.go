@@ -164,7 +164,7 @@ func (d *driver) run(ctx context.Context, c *command) (object, error) {
 		return nil, d.control(ctx, c)
 	case "get":
 		lease, err := d.client.Get(ctx, c.Name)
-		return object{"holders": convert(lease.Holders, describeHolder), "waiter_count": lease.WaiterCount}, err
+		return describeLease(lease), err
 	case "list":
 		leases, err := d.client.List(ctx, c.Prefix)
 		return object{"names": convert(leases, func(l leasehold.LeaseStatus) any { return l.Name })}, err
@@ -244,6 +244,26 @@ func (d *driver) runJob(ctx context.Context, c *command, options leasehold.JobOp
 		keys["token"] = decimal(result.SkippedBy.Token)
 	}
 	return keys, err
+}
+
+func describeLease(lease leasehold.LeaseStatus) object {
+	textOrNil := func(text string) any {
+		if text == "" {
+			return nil
+		}
+		return text
+	}
+	holders := convert(lease.Holders, func(h leasehold.Holder) any {
+		keys := describeHolder(h).(object)
+		keys["identity"], keys["occurrence"], keys["revocation"] = textOrNil(h.Identity), textOrNil(h.Occurrence), nil
+		keys["granted_at_ms"], keys["duration_ms"] = h.GrantedAt.UnixMilli(), h.Duration.Milliseconds()
+		if h.Revocation != nil {
+			keys["revocation"] = object{"by": h.Revocation.By, "note": h.Revocation.Note}
+		}
+		return keys
+	})
+	pauses := convert(lease.Pauses, func(p leasehold.Pause) any { return object{"prefix": p.Prefix, "by": p.By, "note": p.Note} })
+	return object{"holders": holders, "waiter_count": lease.WaiterCount, "pauses": pauses}
 }
 
 func describeHolder(h leasehold.Holder) any {

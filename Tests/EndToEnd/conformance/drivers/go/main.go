@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log"
 	"log/slog"
 	"os"
@@ -23,7 +24,12 @@ import (
 
 type object = map[string]any
 
-var errWorkFailed = errors.New("the work has failed")
+// WorkFailed is the driver's own error.
+type WorkFailed struct{}
+
+func (WorkFailed) Error() string { return "the work has failed" }
+
+var errWorkFailed = fmt.Errorf("in a step: %w", WorkFailed{})
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -111,6 +117,11 @@ func emitDone(id int, result object, err error) {
 	isLibrary := errors.As(err, &failure)
 	if isLibrary {
 		description["class"], description["holder"] = failure.Class, failure.Holder
+		if revocation := failure.Revocation; revocation != nil {
+			description["by"], description["note"] = revocation.By, revocation.Note
+		} else if pause := failure.Pause; pause != nil {
+			description["by"], description["note"] = pause.By, pause.Note
+		}
 	}
 	switch {
 	case isLibrary && failure.Code == leasehold.ErrLost:

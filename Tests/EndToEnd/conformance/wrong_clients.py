@@ -285,7 +285,10 @@ WRONG_CLIENTS = [
         "rule11_releases_without_a_signal",
         "rule11_work_is_signalled_before_the_release_after_a_result_and_after_an_error",
         "'is_valid': True",
-        [("_core/tenure.py", "self._end(Ending(reason, False), now)", "return self.ending(now) or Ending(reason, False)")],
+        [
+            ("_core/tenure.py", "self._end(Ending(reason, False), now)", "return self.ending(now) or Ending(reason, False)"),
+            ("_core/claims.py", 'block.\n            self.lose(claim, "expired_locally", now)', "block."),
+        ],
     ),
     WrongClient(
         "rule12_keeps_the_lease_after_an_error",

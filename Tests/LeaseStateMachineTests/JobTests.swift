@@ -223,7 +223,7 @@ final class JobTests: XCTestCase {
 
     func testPageEndsAtItsSize() {
         for name in ["a", "b", "c"] { run(name) }
-        let page = log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: 150)
+        let page = log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: 100)
         XCTAssertEqual(page.jobs.map(\.name), ["a", "b"])
         XCTAssertTrue(page.hasMore)
     }

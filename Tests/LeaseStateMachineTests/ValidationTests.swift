@@ -182,7 +182,7 @@ final class ValidationTests: XCTestCase {
 
     func testUnknownCommandsStopTheNode() throws {
         let release = Command(Self.header, .release(ClaimReference(id: ClaimID(1)))).bytes
-        for (offset, value) in [(0, UInt8(2)), (1, 0), (1, 100), (1, 255)] {
+        for (offset, value) in [(0, UInt8(3)), (1, 0), (1, 100), (1, 255)] {
             var bytes = release
             bytes[offset] = value
             assertThrows(ByteDecodingError.unsupported) { try Self.validationError(bytes) }
@@ -240,7 +240,7 @@ final class ValidationTests: XCTestCase {
                 "not_supported", "held", "claim_unknown", "lost", "request_expired", "key_reused", "overloaded",
                 "quarantined", "usage", "usage", "budget_exceeded", "usage", "too_large",
                 "version_mismatch", "version_required", "quota_exceeded", "name_invalid", "transfer_refused",
-                "state_full", "already_done", "attempts_exhausted",
+                "state_full", "paused", "already_done", "attempts_exhausted",
                 "denied", "denied",
             ])
     }

@@ -74,7 +74,7 @@ final class ClusterStatusTests: XCTestCase {
             "level": null, "level_known": null, "staleness_ms": null, \
             "heartbeat_ms": null, "election_timeout_ms": null, "protection": null, "certificate_days": null, \
             "certificate_expires_soon": false, "certificate_invalid": null, "plaintext_connections": null, "disk": null}], \
-            "quarantine_ms": 0, "problems": [{"code": "node_unreachable", "node": 3, \
+            "quarantine_ms": 0, "pauses": [], "problems": [{"code": "node_unreachable", "node": 3, \
             "cause": "no status from 127.0.0.1:7403: no answer", \
             "next_step": "check the machine, and look for a firewall or a network partition"}]}
             """)

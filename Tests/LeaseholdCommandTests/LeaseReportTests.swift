@@ -23,19 +23,23 @@ final class LeaseReportTests: XCTestCase {
         XCTAssertEqual(
             Self.report([]).json.text,
             #"{"name": "jobs/a", "capacity": 1, "holders": [], "lock_delays": [], "waiter_count": 0, "#
-                + #""record_version": null, "index": 17}"#)
+                + #""record_version": null, "pauses": [], "index": 17}"#)
         XCTAssertEqual(
             Self.report([Self.holder(Array("x".utf8))]).json.text,
             #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "c5", "token": "7", "holder": "h:1", "#
-                + #""capacity": 1, "value": "x", "remaining_ms": 14990}], "lock_delays": [], "waiter_count": 0, "#
-                + #""record_version": null, "index": 17}"#)
+                + #""capacity": 1, "value": "x", "remaining_ms": 14990, "identity": null, "occurrence": null, "#
+                + #""granted_at_ms": null, "duration_ms": null, "revocation": null}], "lock_delays": [], "waiter_count": 0, "#
+                + #""record_version": null, "pauses": [], "index": 17}"#)
         assertHasSuffix(Self.report([], stale: true).json.text, #""index": 17, "staleness_ms": 42}"#)
     }
 
     func testBinaryValuesAreEncodedAsBase64() {
         let text = Self.report([Self.holder([0xFF, 0xFE])]).json.text
-        assertContains(text, #""value": null, "remaining_ms": 14990, "value_base64": "//4="}"#)
-        assertContains(Self.report([Self.holder([])]).json.text, #""value": null, "remaining_ms": 14990}"#)
+        assertContains(text, #""value": null, "#)
+        assertContains(text, #", "value_base64": "//4="}"#)
+        let empty = Self.report([Self.holder([])]).json.text
+        assertContains(empty, #""value": null, "#)
+        assertContains(empty, #""revocation": null}"#)
         XCTAssertEqual(Self.report([Self.holder([0xFF, 0xFE])]).rows.first?.last, "base64://4=")
     }
 

@@ -118,10 +118,12 @@ final class APICallTests: XCTestCase {
         XCTAssertEqual(
             response.text,
             #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "c5", "token": "6", "holder": "h", "#
-                + #""capacity": 1, "value": null, "remaining_ms": 9000}], "lock_delays": [], "#
-                + #""waiter_count": 0, "record_version": null, "#
+                + #""capacity": 1, "value": null, "remaining_ms": 9000, "identity": null, "occurrence": null, "#
+                + #""granted_at_ms": null, "duration_ms": null, "revocation": null}], "lock_delays": [], "#
+                + #""waiter_count": 0, "record_version": null, "pauses": [], "#
                 + #""index": 9, "last_success": null, "#
-                + #""queue": [{"claim": "c8", "holder": "w", "capacity": 1, "remaining_ms": 1000}], "next": null}"#
+                + #""queue": [{"claim": "c8", "holder": "w", "capacity": 1, "remaining_ms": 1000, "waited_ms": null}], "#
+                + #""next": null}"#
                 + "\n")
     }
 

@@ -56,7 +56,7 @@ final class LevelTests: XCTestCase {
     }
 
     func testUpgradeCanBeRolledBackUntilTheLevelIsRaised() throws {
-        var node = try SingleNode { $0.version = ProgramVersion(number: "1.2.3", commit: "abc") }
+        var node = try SingleNode { ($0.knownLevel, $0.version) = (1, ProgramVersion(number: "1.2.3", commit: "abc")) }
         try restart(&node, knowing: 2)
         for _ in 0..<300 {
             node.time += 10_000_000
@@ -76,13 +76,13 @@ final class LevelTests: XCTestCase {
     }
 
     func testLevelStaysWithinWhatIsSupported() throws {
-        var node = try SingleNode()
+        var node = try SingleNode { $0.knownLevel = 1 }
         XCTAssertEqual(try raise(&node, to: 2)?.header.kind, .invalidRequest)
         XCTAssertEqual(node.replica.machine.settings.level, 1)
     }
 
     func testSilentLearnerPreventsALevelRaise() throws {
-        var node = try SingleNode()
+        var node = try SingleNode { $0.knownLevel = 1 }
         try restart(&node, knowing: 2)
         let isAdded = node.addLearner()
         XCTAssertTrue(isAdded)
@@ -93,7 +93,7 @@ final class LevelTests: XCTestCase {
     }
 
     func testLevelIsNotRaisedDuringAMembershipChange() throws {
-        var node = try SingleNode()
+        var node = try SingleNode { $0.knownLevel = 1 }
         try restart(&node, knowing: 2)
         node.isDiskWorking = false
         let isAppended = node.addLearner()
@@ -112,7 +112,7 @@ final class LevelTests: XCTestCase {
     }
 
     func testNoMemberIsAddedDuringALevelRaise() throws {
-        var node = try SingleNode()
+        var node = try SingleNode { $0.knownLevel = 1 }
         try restart(&node, knowing: 2)
         node.isDiskWorking = false
         XCTAssertNil(try raise(&node, to: 2))

@@ -131,13 +131,13 @@ struct SingleNode {
     mutating func connectPeer(
         _ sender: NodeIdentity, over connection: ConnectionID,
         at addresses: (peer: String, client: String) = ("127.0.0.1:3", "127.0.0.1:4"),
-        as identity: Identity = .anonymous, levels: CommandLevels = .first
+        as identity: Identity = .anonymous, levels: CommandLevels? = nil
     ) {
         let hello = PeerHello(
             cluster: replica.raft.membership.clusterID, sender: sender,
             receiver: NodeIdentity(node: NodeID(1), incarnation: replica.journal.identity.incarnation),
             peerAddress: addresses.peer, clientAddress: addresses.client,
-            levels: levels)
+            levels: levels ?? replica.levels)
         var frame: [UInt8] = []
         hello.encodeFrame(isResponse: false, into: &frame)
         replica.accepted(connection, on: .peer, as: identity, now: now)

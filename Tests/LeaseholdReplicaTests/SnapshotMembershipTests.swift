@@ -73,7 +73,8 @@ final class SnapshotMembershipTests: XCTestCase {
             var frames: [UInt8] = []
             PeerHello(
                 cluster: ClusterID(high: 1, low: 2), sender: candidate, receiver: wiped,
-                peerAddress: "127.0.0.1:2", clientAddress: "127.0.0.1:12"
+                peerAddress: "127.0.0.1:2", clientAddress: "127.0.0.1:12",
+                levels: CommandLevels(supported: 2, active: 1)
             ).encodeFrame(isResponse: false, into: &frames)
             for envelope in [
                 wiped, NodeIdentity(node: NodeID(1), incarnation: node.replica.journal.identity.incarnation),

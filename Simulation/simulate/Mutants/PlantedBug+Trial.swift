@@ -492,14 +492,14 @@ extension PlantedBug {
             Trial(
                 [.linearizability, .readsAreCurrent], "swarm", seeds: 500,
                 "the success of a forced run satisfies scheduled runs")
-        case .waiterGrantedDuringPause:
-            Trial(
-                [.linearizability, .readsAreCurrent], "swarm", seeds: 500,
-                "a pause does not hold back the waiters of a lease")
         case .doneJobEvicted:
             Trial(
                 [.linearizability, .readsAreCurrent], "swarm", seeds: 500,
                 "a new job evicts a success that still satisfies acquires")
+        case .waiterGrantedDuringPause:
+            Trial(
+                [.linearizability, .readsAreCurrent], "swarm", seeds: 500,
+                "a pause does not hold back the waiters of a lease")
         case .expiryByOwnClock:
             Trial([.stateMachineSafety], "swarm", seeds: 50, "each replica expires claims by its own clock")
         case .expiryByWallClock:

@@ -203,3 +203,11 @@ extension Dictionary where Key == [UInt8] {
         set { self[Array(text.utf8)] = newValue }
     }
 }
+
+extension [String]? {
+    /// Whether both are nil, or have texts with the same bytes.
+    package static func == (left: [String]?, right: [String]?) -> Bool {
+        guard let left, let right else { return left?.count == right?.count }
+        return left == right
+    }
+}

@@ -10,7 +10,7 @@ extension Subcommand {
         name: "history",
         parameters: [.required("NAME")],
         flags: Flag.client,
-        summary: "Show the holders of a lease, newest first, and why each tenure ended.",
+        summary: "Show a lease's holders, newest first, and why each tenure ended.",
         details: """
             Times are in UTC, from the clocks of the leaders at that time. The cluster keeps a limited number of past
             tenures per lease and in total. The table begins with the current holders, and JSON has only past ones.

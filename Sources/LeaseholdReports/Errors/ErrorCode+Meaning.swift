@@ -9,7 +9,7 @@ extension ErrorCode {
         case .attemptsExhausted:
             """
             This run of a [scheduled job](../use/scheduled-jobs.md) has used all its attempts. Remove the cause, and \
-            force a run
+            start the job without a limit of attempts
             """
         case .backupInterrupted: "The node replaced its snapshot during the download. Save again"
         case .budgetExceeded: "Too few members of the service are up. Try again later, or use `--wait`"

@@ -42,6 +42,7 @@ CASES = [
     ("record get nothing", 66, False),
     ("record get nothing --raw", 66, False),
     ("job forget nothing", 66, False),
+    ("resume nothing/", 66, False),
     ("partitions nothing", 66, False),
     ("revoke nothing", 66, False),
     ("node promote 9", 66, False),

@@ -42,6 +42,8 @@ WITH_DEV = {
     "record put": r"version +\d",
     "record delete": "deleted +yes",
     "revoke": "ends +in",
+    "pause": "billing/ is paused for 30m",
+    "resume": "the pause of reports/ has ended",
     "quota list": "no quotas",
     "quota set": "limit +1000",
     "settings list": "automation +on",

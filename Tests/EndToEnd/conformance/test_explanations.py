@@ -40,7 +40,9 @@ def test_rule03_holder_learns_who_has_revoked_its_lease_and_why(lab, flag):
     if lab.library.name != "run":
         call.driver.wait_for_warning("INC-12")
     tenure = first_tenure(lab, name)
-    assert (tenure["reason"], tenure["note"], tenure["failure_reason"]) == ("revoked", "INC-12", None)
+    # Only `run` stops work by force, and says so in its release.
+    failure = "stopped: a lease was revoked" if lab.library.name == "run" and flag != "--now" else None
+    assert (tenure["reason"], tenure["note"], tenure["failure_reason"]) == ("revoked", "INC-12", failure)
 
 
 @pytest.mark.not_for("run", reason="its `lead` ends at a loss")

@@ -8,6 +8,8 @@ from harness.deployment import succeed
 from harness.paths import BUILD, TOP
 
 STORED_FORMATS = "Tests/StoredFormats"
+#: Version 0.1.0 has no tag.
+FIRST_RELEASE = "6c917b1a8f07a3693bb8c4aa344f0bd1fc16ea51"
 
 
 def git(repository, *words):
@@ -28,14 +30,12 @@ def changed_since_release(repository):
 
 
 def find_commit(repository):
-    """The commit of the last release. Until there is one, the last commit that stored formats."""
-    # In a shallow clone, HEAD seems to add all files, and would be compared with itself.
+    """The commit of the last release."""
+    # A shallow clone lacks the tags and the commits of releases.
     is_shallow = git(repository, "rev-parse", "--is-shallow-repository") == "true"
     assert not is_shallow, "the history is incomplete: run git fetch --unshallow --tags"
-    selection = releases(repository)[-1:] or ["HEAD", "--", f"{STORED_FORMATS}/*/*"]
-    commit = git(repository, "rev-list", "-1", *selection)
-    assert commit, f"no commit has added files to {STORED_FORMATS}"
-    return commit
+    tags = releases(repository)
+    return git(repository, "rev-list", "-1", tags[-1]) if tags else FIRST_RELEASE
 
 
 def checkout():

@@ -16,8 +16,9 @@ GRANT = TENURE + ["record"]
 RELEASE = ["name", "claim", "released", "reason"]
 UPDATE = ["name", "claim"]
 CANCEL = ["name", "cancelled"]
-LEASE = ["name", "capacity", "holders", "lock_delays", "waiter_count", "record_version", "index"]
+LEASE = ["name", "capacity", "holders", "lock_delays", "waiter_count", "record_version", "pauses", "index"]
 HOLDER = ["claim", "token", "holder", "capacity", "value", "remaining_ms"]
+HOLDER += ["identity", "occurrence", "granted_at_ms", "duration_ms", "revocation"]
 STATUS = [
     "cluster",
     "quorum",
@@ -29,6 +30,7 @@ STATUS = [
     "level_available",
     "nodes",
     "quarantine_ms",
+    "pauses",
     "problems",
 ]
 NODE = [

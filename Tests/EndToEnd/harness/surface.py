@@ -42,6 +42,9 @@ job forget job
 partitions group
 service register api --ttl 10m --value x &
 service members api --stale
+pause stopped/ --for 1h --note maintenance
+get stopped/a
+resume stopped/
 quota set limited/ 5
 quota list
 rule set rules

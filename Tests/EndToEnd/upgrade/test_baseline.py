@@ -3,7 +3,7 @@
 import pytest
 
 from harness import next_version
-from harness.baseline import STORED_FORMATS, changed_since_release, find_commit, git
+from harness.baseline import FIRST_RELEASE, STORED_FORMATS, changed_since_release, find_commit, git
 
 SAMPLE = f"{STORED_FORMATS}/0.1.0/data/identity"
 
@@ -23,10 +23,9 @@ def commit(repository, path, text="first"):
     return git(repository, "rev-parse", "HEAD")
 
 
-def test_baseline_is_the_last_release_or_the_commit_that_stored_the_formats(repository):
-    stored = commit(repository, SAMPLE)
-    commit(repository, f"{STORED_FORMATS}/README.md")
-    assert find_commit(repository) == stored
+def test_baseline_is_the_last_release(repository):
+    commit(repository, f"{STORED_FORMATS}/0.2.0/backup")
+    assert find_commit(repository) == FIRST_RELEASE
     commits = {}
     for tag in ("v0.9.0", "v0.10.0", "v0.11.0-rc1", "Tools/clients/go/v0.12.0"):
         commits[tag] = commit(repository, "file", tag)

@@ -92,9 +92,28 @@ class OldClients:
         line = CommandLine(self.line.binary, node.client_address, LEASEHOLD_TLS=self.lab.cluster.identity)
         for command in READS.strip().splitlines():
             line.value(None, *command.format(**self.keyed_grant).split())
-        claim = line.value(None, "acquire", "asked")["claim"]
-        line.failure(75, "held", "acquire", "asked", keys=["name", "holder", "token", "remaining_ms"])
+        claim = line.value(None, "acquire", "asked", "--ttl", "1m")["claim"]
+        line.failure(75, "held", "acquire", "asked", "--ttl", "1m", keys=["name", "holder", "token", "remaining_ms"])
         line.value(None, "release", "asked", "--claim", claim)
+
+    def wait_through_a_pause(self, operator):
+        """The old clients do not know pauses. They must keep their places, and read the lease meanwhile."""
+
+        def waiter_count():
+            return self.line.value(None, "get", "paused")["waiter_count"]
+
+        operator.value(None, "pause", "paused")
+        calls = []
+        for driver in self.lab.drivers:
+            calls.append(driver.hold("paused", ttl=2, wait=120))
+            wait_for(lambda: waiter_count() == len(calls), 30, f"the claim of {driver.library.name}")
+        self.check()
+        self.tenures[0].check_held(5)
+        assert not any(call.tenures or call.done for call in calls), "a call has ended its wait during the pause"
+        operator.value(None, "resume", "paused")
+        for call in calls:
+            call.started()
+            call.finish()
 
     def wait_for_watches(self, token):
         def has_seen(watch):
@@ -129,14 +148,15 @@ def replace_program(cluster, node, program):
     assert os.path.samefile(f"/proc/{node.pid}/exe", program)
 
 
-def raise_level(cluster, old, new, clients):
-    """Completes the upgrade. The old clients keep their leases, and meet the rule of the new level."""
+def raise_level(cluster, old, new, clients, target):
+    """Completes the upgrade. The old clients keep their leases, and meet the rules of the new level."""
     for node in cluster.nodes.values():
         replace_program(cluster, node, new.binary)
     assert old.run("acquire", f"{next_version.RESERVED_PREFIX}before")[0] == 0
     wait_for(lambda: new.run("node", "raise-level")[0] == 0, 30, "the next level")
-    assert "name_invalid" in old.run("acquire", f"{next_version.RESERVED_PREFIX}after")[2]
-    clients.check()
+    if target == "next":
+        assert "name_invalid" in old.run("acquire", f"{next_version.RESERVED_PREFIX}after")[2]
+    clients.wait_through_a_pause(new)
     cluster.agree(60)
 
 
@@ -178,8 +198,7 @@ def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage, target):
         clients.tenures[0].check_held(TTL)
         clients.check()
         cluster.agree(60)
-        if target == "next":
-            raise_level(cluster, old, new, clients)
+        raise_level(cluster, old, new, clients, target)
         check_exclusion(lab.drivers)
         report_writers(writers)
         verify(cluster, writers)

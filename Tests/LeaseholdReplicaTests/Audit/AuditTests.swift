@@ -96,7 +96,7 @@ final class AuditTests: XCTestCase {
                 line("revoke", first, #","by":"admin/ana","note":"Ana: it is stuck","outcome":"ended""#),
                 line("grant", second, token: applied.rawValue),
                 line("revoke", second, token: applied.rawValue, #","by":"admin/ana","outcome":"ending""#),
-                line("end", second, token: applied.rawValue, #","outcome":"released""#),
+                line("end", second, token: applied.rawValue, #","by":"admin/ana","outcome":"revoked""#),
             ])
     }
 

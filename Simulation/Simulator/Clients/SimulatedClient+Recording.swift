@@ -59,6 +59,8 @@ extension SimulatedClient {
             let renewals = core?.renewedClaims[range] ?? []
             holdings = renewals.map { validityEnd($0.heldUntil, world, now) }
             written = .done(.renewed(renewals.map(\.status)))
+        // A history has the outcome of the log entry, without the note that a node adds.
+        case .done(.outcome(.refused(.ended(let reason, _)))): written = .done(.outcome(.refused(.ended(reason))))
         case .done(.outcome(let outcome)): written = .done(.outcome(outcome))
         case .done(.lease(let answer)): written = .done(.lease(answer))
         case .done(.page(let answer)): written = .done(.page(answer))

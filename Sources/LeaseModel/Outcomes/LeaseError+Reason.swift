@@ -23,7 +23,7 @@ extension LeaseError {
             "the TTL must be from \(formatRemaining(shortest)) to \(formatRemaining(longest)) in this cluster"
         case .capacityMismatch: "members of a service and other claims cannot use the same name"
         case .notSupported: "the version of a node does not support this, or this client: upgrade the older side"
-        case .ended(let reason): Self.describeEnd("\(reason)")
+        case .ended(let reason, let note): Self.describeEnd("\(reason)\(note?.revocation?.attribution ?? "")")
         case .claimUnknown:
             "the lease has no such claim: it never existed, ended long ago, or belongs to another identity"
         case .notWaiting: "the target claim is not waiting for the lease"

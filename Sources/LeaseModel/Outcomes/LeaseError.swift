@@ -18,8 +18,8 @@ package enum LeaseError: Error, Hashable, Sendable {
     case held(CurrentHolder)
     /// The claim does not exist, ended so long ago that it has been removed, or belongs to another identity.
     case claimUnknown
-    /// The claim has ended.
-    case ended(EndReason)
+    /// The claim has ended. The note is not part of the encoded error: a response has it separately, after a revocation.
+    case ended(EndReason, note: EndNote? = nil)
     /// The request is below its client's lowest unanswered request, or older than the retention period.
     case requestExpired
     /// The request ID was used before for a different command.
@@ -185,7 +185,7 @@ extension LeaseError {
             bytes.append(prefixedText: held.holder)
             bytes.append(prefixedText: held.waiter)
             bytes.append(held.isLockDelay ? 1 : 0)
-        case .ended(let reason):
+        case .ended(let reason, _):
             bytes.append(reason.rawValue)
             bytes.append(uint16: 0)
         case .quarantined(let remaining): bytes.append(uint64: UInt64(bitPattern: remaining.rawValue))

@@ -1,4 +1,4 @@
-internal import LeaseModel
+package import LeaseModel
 internal import LeaseholdBase
 
 /// Forced ends by administrators, and transfers.
@@ -112,5 +112,16 @@ extension StateMachine {
         if planted(.transferKeepsToken) { claimStore.setToken(next, to: previousToken) }
         #endif
         return .transferred(to: successor, token: claimStore.claims[next].token)
+    }
+}
+
+extension StateMachine {
+    /// Who has revoked the claim that an encoded command uses. Nil unless that is an ended claim of the command's identity.
+    package func revocation(ofClaimIn bytes: RawSpan) -> EndNote? {
+        guard let command = try? CommandView(bytes) else { return nil }
+        let claim = command.operation.subject
+        let status = endedClaimStore.status(of: claim.id, name: claim.name, identity: command.header.identity)
+        guard case .ended(_, let note) = status else { return nil }
+        return note?.revocation
     }
 }

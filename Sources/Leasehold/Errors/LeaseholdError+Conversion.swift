@@ -19,7 +19,7 @@ extension LeaseholdError {
             self = .refused(
                 .held(by: holder.holder, token: Lease.Token(holder.token), remaining: Duration(holder.remaining)))
         case .claimUnknown: self = .refused(.claimUnknown)
-        case .ended(let reason): self = .refused(.ended(TenureEndReason(reason)))
+        case .ended(let reason, let note): self = .refused(.ended(TenureEndReason(LossReason(reason, note))))
         case .requestExpired: self = .refused(.requestExpired)
         case .overloaded: self = .notDone(.unavailable(error.reason, retryAfter: nil))
         case .quarantined(let remaining): self = .notDone(.quarantined(remaining: Duration(remaining)))

@@ -280,7 +280,7 @@ struct ReleaseRequest: CallRequest {
     {
         switch answer {
         // A release succeeds if the claim has already ended.
-        case .outcome(.released(_, let reason)), .outcome(.refused(.ended(let reason))): TenureEndReason(reason)
+        case .outcome(.released(_, let reason)), .outcome(.refused(.ended(let reason, _))): TenureEndReason(reason)
         default: throw LeaseholdError(unexpected: answer)
         }
     }

@@ -33,7 +33,7 @@ extension ClientCore {
     mutating func loseLease(ofRefused request: RequestIndex, _ error: LeaseError) {
         let reason: LossReason
         switch error {
-        case .ended(let end): reason = LossReason(end)
+        case .ended(let end, let note): reason = LossReason(end, note)
         case .claimUnknown: reason = .claimUnknown
         default: return
         }

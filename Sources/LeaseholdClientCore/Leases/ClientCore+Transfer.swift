@@ -41,7 +41,8 @@ extension ClientCore {
         else { return }
         switch result {
         case .done(.outcome(.transferred)): leases.lose(lease, .transferred(to: successor), &context)
-        case .done(.outcome(.refused(.ended(let reason)))): leases.lose(lease, LossReason(reason), &context)
+        case .done(.outcome(.refused(.ended(let reason, let note)))):
+            leases.lose(lease, LossReason(reason, note), &context)
         case .done(.outcome(.refused(.claimUnknown))): leases.lose(lease, .claimUnknown, &context)
         // The transfer may have failed. Then the claim would hold the lease, and nobody would use it.
         case .unknown: loseAndRelease(lease, .transferred(to: successor))

@@ -112,7 +112,7 @@ extension ClientCore {
         case (.outcome, let operation):
             failures.removeAll()
             guard operation == .command else { throw .invalid }
-            handleOutcome(try decodeOutcome(answer.body), answered)
+            handleOutcome(try decodeOutcome(answer), answered)
         case (.invalidRequest, _):
             var reader = ByteReader(answer.body)
             handleInvalidRequest(try LeaseError(decoding: &reader), answered)
@@ -187,12 +187,13 @@ extension ClientCore {
     // MARK: Outcomes of commands
 
     /// Decodes an outcome. The statuses of its claims and its records go to the ``ClientContext``.
-    private mutating func decodeOutcome(_ body: RawSpan) throws(ByteDecodingError) -> Outcome {
-        var reader = ByteReader(body)
+    private mutating func decodeOutcome(_ answer: borrowing ClientResponseView) throws(ByteDecodingError) -> Outcome {
+        var reader = ByteReader(answer.body)
         let outcome = try Outcome(decoding: &reader, statuses: &context.statuses)
         if !context.grantedRecords.isEmpty { context.grantedRecords.removeAll() }
         while reader.remaining > 0 { context.grantedRecords.append(try GrantedRecord(decoding: &reader)) }
-        return outcome
+        guard case .refused(.ended(.revoked, _)) = outcome else { return outcome }
+        return .refused(.ended(.revoked, note: try answer.revocation()))
     }
 
     private mutating func handleOutcome(_ outcome: Outcome, _ answered: AnsweredAttempt) {

@@ -272,7 +272,7 @@ struct KubernetesWriteCall: HTTPCall {
         // The guess was wrong.
         case _? where attempts == 0: return try read(&core, now)
         // The next attempt finds the conflict, or acquires the lease again.
-        case .versionMismatch, .ended(.expired), .ended(.released): return try read(&core, now)
+        case .versionMismatch, .ended(.expired, _), .ended(.released, _): return try read(&core, now)
         case .held, .ended, .claimUnknown:
             throw .conflict(name, "its holder has been revoked, or belongs to another client; try again later")
         case .ttlOutOfRange(let minimum, let maximum):

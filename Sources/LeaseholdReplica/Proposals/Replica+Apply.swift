@@ -114,6 +114,9 @@ extension Replica {
                 turn.applyOutput.encodeOutcome(into: &output.bytes)
                 if request.wantedRecordCount > 0, case .acquired(let claim, .holding) = turn.applyOutput.outcome {
                     appendRecord(heldBy: claim, at: 0, for: owner, after: start)
+                } else if case .refused(.ended(.revoked, _)) = turn.applyOutput.outcome {
+                    let revocation = machine.revocation(ofClaimIn: raft.log.payload(at: appliedIndex))
+                    ResponseHeader.add(revocation: revocation, at: frame, in: &output.bytes)
                 }
             }
             FrameWriter.finish(at: frame, in: &output.bytes)

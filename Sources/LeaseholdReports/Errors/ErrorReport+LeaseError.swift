@@ -16,7 +16,9 @@ extension ErrorReport {
                 ("token", .decimalString(held.token.rawValue)),
                 ("remaining_ms", .number(max(0, held.remaining.milliseconds))),
             ]
-        case .ended(let reason): (advice, details) = ("acquire the lease again", [("reason", .string(reason.code))])
+        case .ended(let reason, let note):
+            advice = "acquire the lease again"
+            details = [("reason", .string(reason.code))] + (note?.revocation == nil ? [] : note.authorMembers)
         case .paused(let pause): (advice, details) = ("try again when the pause has ended", pause.members)
         case .unrecognized: advice = "a newer node has sent it, so upgrade this program"
         case .capacityMismatch: advice = "use another name"
@@ -59,15 +61,7 @@ extension ErrorReport {
     package init?(notExtended status: ClaimStatus, _ claim: ClaimID, of name: String) {
         switch status {
         case .holding: return nil
-        case .ended(let reason, let note):
-            let ended = ErrorReport(.ended(reason))
-            guard let revocation = note?.revocation else {
-                self = ended
-                return
-            }
-            self.init(
-                .lost, LeaseError.describeEnd(reason.code + revocation.attribution) + "; acquire the lease again",
-                details: ended.details + note.authorMembers)
+        case .ended(let reason, let note): self.init(.ended(reason, note: note))
         case .ending(let reason, let validFor, let note):
             self.init(
                 .lost,

@@ -71,6 +71,8 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
 package struct ResponseHeader: Hashable, Sendable {
     /// The size without any optional field.
     package static let byteCount = 19
+    /// Where the optional fields begin.
+    static var fieldsOffset: Int { byteCount - MemoryLayout<UInt16>.size }
 
     /// The correlation ID of the request.
     package var correlation: CorrelationID
@@ -94,13 +96,20 @@ package struct ResponseHeader: Hashable, Sendable {
         return start
     }
 
+    /// Adds to an unfinished response who has revoked the claim of its command.
+    package static func add(revocation: EndNote?, at start: Int, in bytes: inout [UInt8]) {
+        guard revocation != nil else { return }
+        var value: [UInt8] = []
+        revocation.encode(into: &value)
+        bytes.insert(.revocation, value: value, intoBlockAt: start + FrameHeader.byteCount + fieldsOffset)
+    }
+
     /// Appends the details to a response whose body is complete, if there are any, and finishes its frame.
     package static func finish(at start: Int, details: [UInt8]?, in bytes: inout [UInt8]) {
         if let details {
             var size: [UInt8] = []
             size.append(uint32: UInt32(clamping: details.count))
-            let fields = start + FrameHeader.byteCount + byteCount - MemoryLayout<UInt16>.size
-            bytes.insert(.detailBytes, value: size, intoBlockAt: fields)
+            bytes.insert(.detailBytes, value: size, intoBlockAt: start + FrameHeader.byteCount + fieldsOffset)
             bytes += details
         }
         FrameWriter.finish(at: start, in: &bytes)
@@ -139,6 +148,15 @@ package struct ClientResponseView: ~Escapable {
         details = try reader.slice(detailBytes)
         header = ResponseHeader(correlation: correlation, logTime: logTime, kind: kind)
         self.frameBody = frameBody
+    }
+
+    /// Who has revoked the claim of a refused command. Nil if the node has not said it.
+    package func revocation() throws(ByteDecodingError) -> EndNote? {
+        var fields = ByteReader(frameBody.extracting(droppingFirst: ResponseHeader.fieldsOffset))
+        let value = try fields.optionalFields(joining: .revocation)
+        guard !value.isEmpty else { return nil }
+        var reader = ByteReader(unsafe value.span.bytes)
+        return try EndNote?(decoding: &reader)
     }
 
     /// Appends this response as a complete frame, with another correlation ID. It keeps the optional fields, because

@@ -2,12 +2,15 @@ package import LeaseholdBase
 
 /// The optional fields of a message. Their block begins with its size as u16, and version 0.1.0 skips all of it.
 ///
-/// A field has a tag, a length of one byte, and its value. Fields with an unknown tag are skipped.
+/// A field has a tag, a length of one byte, and its value. A longer value continues in further fields with the same
+/// tag. Fields with an unknown tag are skipped.
 package enum OptionalField: UInt8 {
     /// In a read: the client understands the details of the response. It has no value.
     case wantsDetails = 1
     /// In a response: the size of its details as u32. See ``ResponseHeader``.
     case detailBytes = 2
+    /// In the refusal of a command whose claim was revoked: the author and the reason, as an `EndNote`.
+    case revocation = 3
 }
 
 extension ByteReader {
@@ -20,6 +23,16 @@ extension ByteReader {
             return length == 0 ? 0 : try reader.uint32()
         }
         return nil
+    }
+
+    /// Reads a block of optional fields, and returns a value of any length. Empty if the block lacks it.
+    mutating func optionalFields(joining field: OptionalField) throws(ByteDecodingError) -> [UInt8] {
+        var block = ByteReader(try slice(Int(try uint16())))
+        var joined: [UInt8] = []
+        while let tag = try? block.byte(), let length = try? block.byte(), let value = try? block.slice(Int(length)) {
+            if tag == field.rawValue { joined.append(bytes: value) }
+        }
+        return joined
     }
 
     /// Reads the optional fields of a request, and returns whether it asks for details.
@@ -38,9 +51,16 @@ extension [UInt8] {
 
     /// Adds a field to the block that begins at an offset.
     mutating func insert(_ field: OptionalField, value: [UInt8], intoBlockAt start: Int) {
-        let size = (Int(self[start]) | Int(self[start + 1]) << 8) + 2 + value.count
+        var fields: [UInt8] = []
+        var rest = value[...]
+        repeat {
+            let part = rest.prefix(Int(UInt8.max))
+            fields += [field.rawValue, UInt8(part.count)] + part
+            rest = rest.dropFirst(part.count)
+        } while !rest.isEmpty
+        let size = (Int(self[start]) | Int(self[start + 1]) << 8) + fields.count
         self[start] = UInt8(truncatingIfNeeded: size)
         self[start + 1] = UInt8(truncatingIfNeeded: size >> 8)
-        insert(contentsOf: [field.rawValue, UInt8(value.count)] + value, at: start + 2)
+        insert(contentsOf: fields, at: start + 2)
     }
 }

@@ -1,4 +1,4 @@
-"""Rules 3, 12 and 32: a holder learns who has revoked its lease, and a release says why the work has failed."""
+"""Rules 3, 11 and 32: a holder learns who has revoked its lease, and a release says why the work has failed."""
 
 import re
 
@@ -45,6 +45,16 @@ def test_rule03_holder_learns_who_has_revoked_its_lease_and_why(lab, flag):
     assert (tenure["reason"], tenure["note"], tenure["failure_reason"]) == ("revoked", "INC-12", failure)
 
 
+@pytest.mark.short
+@pytest.mark.parametrize(("op", "keys"), [("save", {"content": "late"}), ("update", {"value": "late"})])
+def test_rule03_refused_write_names_who_has_revoked_the_lease(lab, op, keys):
+    call, name = start_work(lab, lab.start(), "hold", ttl_ms=600_000, cleanup_ms=2000)
+    author, note = "a" * 200, "n" * 255
+    lab.line.value(None, "revoke", name, "--now", "--by", author, "--note", note)
+    for error in (call.send(op, **keys).error("lost"), call.error("lost")):
+        assert (error["reason"], error["by"], error["note"]) == ("revoked", author, note)
+
+
 @pytest.mark.not_for("run", reason="its `lead` ends at a loss")
 def test_rule03_leader_logs_who_has_revoked_its_lease(lab):
     call, name = start_work(lab, lab.start(), "lead", ttl_ms=4000)
@@ -56,13 +66,13 @@ def test_rule03_leader_logs_who_has_revoked_its_lease(lab):
 @pytest.mark.short
 @pytest.mark.for_run
 @pytest.mark.parametrize("op", OPS)
-def test_rule12_release_names_the_type_of_the_error(lab, op):
+def test_rule11_release_names_the_type_of_the_error(lab, op):
     call, name = start_work(lab, lab.start(), op)
     call.send("fail")
     check_names_the_error(lab, first_tenure(lab, name))
 
 
-def test_rule12_error_during_a_stop_is_a_failure(lab):
+def test_rule11_error_during_a_stop_is_a_failure(lab):
     call, name = start_work(lab, lab.start(), "lead", finish_ms=0, fail_at_end=True)
     call.driver.terminate()
     check_names_the_error(lab, first_tenure(lab, name))
@@ -70,7 +80,7 @@ def test_rule12_error_during_a_stop_is_a_failure(lab):
 
 @pytest.mark.for_run
 @pytest.mark.parametrize("op", OPS)
-def test_rule12_stopped_work_has_failed_only_if_it_is_a_job(lab, op):
+def test_rule11_stopped_work_has_failed_only_if_it_is_a_job(lab, op):
     call, name = start_work(lab, lab.start(), op)
     call.driver.terminate()
     tenure = first_tenure(lab, name)
@@ -81,7 +91,7 @@ def test_rule12_stopped_work_has_failed_only_if_it_is_a_job(lab, op):
 
 
 @pytest.mark.parametrize("cause", ["closed", "revoked"])
-def test_rule12_job_says_why_it_was_stopped(lab, cause):
+def test_rule11_job_says_why_it_was_stopped(lab, cause):
     call, name = start_work(lab, lab.start(), "job", ttl_ms=4000)
     if cause == "closed":
         call.driver.send("close")
@@ -91,13 +101,13 @@ def test_rule12_job_says_why_it_was_stopped(lab, cause):
     assert first_tenure(lab, name)["failure_reason"] == expected
 
 
-def test_rule12_release_says_that_the_work_has_hung(lab):
+def test_rule11_release_says_that_the_work_has_hung(lab):
     _, name = start_work(lab, lab.start(), "hold", steps=False, progress_timeout_ms=500)
     assert first_tenure(lab, name)["failure_reason"] == "the work has hung"
 
 
 @pytest.mark.for_run
-def test_rule12_successful_job_has_no_reason(lab):
+def test_rule11_successful_job_has_no_reason(lab):
     call, name = start_work(lab, lab.start(), "job")
     call.finish()
     tenure = first_tenure(lab, name)

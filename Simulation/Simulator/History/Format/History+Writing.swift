@@ -316,7 +316,7 @@ extension LeaseError {
                 field("token", held.token.rawValue), field("remaining", held.remaining),
             ] + (held.waiter.isEmpty ? [] : [field("waiter", held.waiter)])
                 + (held.isLockDelay ? [field("lockDelay", true)] : [])
-        case .ended(let reason): [field("is", nameInHistory), field("reason", "\(reason)")]
+        case .ended(let reason, _): [field("is", nameInHistory), field("reason", "\(reason)")]
         case .paused(let pause): [field("is", nameInHistory)] + pause.members
         case .stateFull(let kind): [field("is", nameInHistory), field("largest", kind.name)]
         case .alreadyDone(let completion): [field("is", nameInHistory)] + completion.members

@@ -91,7 +91,7 @@ extension Operation.Output: CustomStringConvertible {
         case .updated(let claim): "claim \(claim) updated"
         case .refused(.held(let held)):
             "refused, held by \(held.holder) with \(held.token) for \(seconds(held.remaining))"
-        case .refused(.ended(let reason)): "refused, \(reason)"
+        case .refused(.ended(let reason, _)): "refused, \(reason)"
         case .refused(.alreadyDone(let completion)):
             "refused, done by \(completion.holder) with \(completion.token)"
         case .refused(let error): "refused, \(error.nameInHistory)"

@@ -74,7 +74,7 @@ extension LogReplayChecker {
         default: return false
         }
         switch outcome {
-        case .released(claim, let reason), .refused(.ended(let reason)):
+        case .released(claim, let reason), .refused(.ended(let reason, _)):
             return isEndWithoutEntry(of: claim, reason, reportedAt: operation.completedAt)
         case .refused(.claimUnknown): return isEndWithoutEntry(of: claim, nil, reportedAt: operation.completedAt)
         default: return false

@@ -217,7 +217,8 @@ struct APICall: HTTPCall {
     private mutating func handleStatus(
         _ result: RequestResult, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
-        if case .done(.status(let status)) = result {
+        if case .done(.status(var status)) = result {
+            if channel.context.hasRightsOfServer { status.pauses = [] }
             let isFirst = statuses.isEmpty
             statuses.append(status)
             // A silent member and its successor share an address. The answer says which of them runs there.

@@ -75,6 +75,8 @@ package struct CallContext: Sendable {
     package var callerID: CallerRequestID?
     /// See ``CallerFields/failureReason``.
     var failureReason = ""
+    /// Whether the server asks with its own identity for a caller with another one, which must not learn about leases.
+    var hasRightsOfServer = false
 
     package init(
         receivedAt: MonotonicTime, timeout: Nanoseconds

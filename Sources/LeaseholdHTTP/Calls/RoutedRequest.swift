@@ -46,6 +46,8 @@ package enum RequestAccess: Hashable, Sendable {
     case anybody
     /// Every identified caller, because the request does not concern leases.
     case identified
+    /// Every identified caller. The response has the pauses that its rights let it read.
+    case status
     /// Callers with a right to some leases.
     case withRights
 
@@ -54,7 +56,8 @@ package enum RequestAccess: Hashable, Sendable {
         switch HTTPInterface(request) {
         case .leasehold:
             let operation = try APIRoute.find(request).operation
-            self = operation.isPublic ? .anybody : operation.needsRights ? .withRights : .identified
+            let withoutRights: RequestAccess = operation == .status ? .status : .identified
+            self = operation.isPublic ? .anybody : operation.needsRights ? .withRights : withoutRights
         case .kubernetes: self = try KubernetesDiscovery.hasDocument(for: request) ? .identified : .withRights
         case .consul: self = ConsulRequest.isAboutAgent(request) ? .identified : .withRights
         }

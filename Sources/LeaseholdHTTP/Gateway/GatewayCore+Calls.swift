@@ -24,6 +24,9 @@ extension GatewayCore {
             context.lastRenewal = connections[id.slot].lastRenewal
             if isOfOneClient(http) { context.holderWrites = connections[id.slot].holderWrites }
         }
+        if case .leasehold(_, .status, _) = request, connections[id.slot].client == Self.ownClient {
+            context.hasRightsOfServer = try caller(of: http, on: id) != nil
+        }
         if request.needsNonce { context.nonce = UInt128(try driver.drawBits()) << 64 | UInt128(try driver.drawBits()) }
         if request.usesWatch { try reserve(1, of: .streams, for: id) }
         connections[id.slot].call = request.makeCall(context)

@@ -103,7 +103,10 @@ extension GatewayCore {
         case (.refused, .credential):
             throw .unauthenticated("the credential is wrong, expired or revoked, or its client is blocked")
         case (.refused, .certificate(let identity)): throw .unauthenticated("\(identity) is blocked")
-        case _ where access == .identified: return Self.ownClient
+        // The status must also work when a new client could not connect, or has no room.
+        case (.accepted, _) where access == .status && driver[Self.ownClient].outage == nil:
+            return identities.client(of: caller.identity) ?? (try? addClient(for: caller, now)) ?? Self.ownClient
+        case _ where access != .withRights: return Self.ownClient
         case (.withoutRights(let identity), _):
             throw HTTPError(
                 .denied,

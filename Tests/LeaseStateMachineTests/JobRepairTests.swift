@@ -88,6 +88,34 @@ final class JobRepairTests: XCTestCase {
         }
     }
 
+    func testScheduledRunRepairsOnlyByItsSuccessAndOnlyEarlierDates() {
+        for day in ["2027-01-01", "2027-01-03"] { run(scheduled(day), succeeds: false) }
+        XCTAssertEqual(jobs.map(\.unrepaired), [["2027-01-01", "2027-01-03"]])
+        run(scheduled("2027-01-02"))
+        XCTAssertEqual(jobs.map(\.unrepaired), [["2027-01-03"]])
+    }
+
+    func testNewestScheduledFailureIsAlwaysListed() {
+        for day in 1...9 { run(scheduled("\(day)"), succeeds: false) }
+        run(JobRequest("0"), succeeds: false)
+        XCTAssertEqual(jobs.map(\.unrepaired), [(2...9).map { "\($0)" }])
+    }
+
+    func testFailedRepetitionOfAFinishedOccurrenceNeedsNoRepair() {
+        run(scheduled("5"))
+        run(JobRequest("5", isForced: true), succeeds: false)
+        XCTAssertEqual(jobs.map(\.isFailing), [false])
+        XCTAssertEqual(jobs.map(\.lastFailure?.isForced), [true])
+    }
+
+    func testCatchUpDisplacesNoScheduledSuccessOfLevel1() {
+        log = TestLog(level: 1)
+        run(scheduled("today"))
+        log.apply(.settings([SettingChange(.level, 2)]))
+        for day in 1...9 { run(JobRequest("\(day)")) }
+        XCTAssertEqual(jobs.first?.done.last, "today")
+    }
+
     func testJobWithoutAPeriodIsJudgedByItsLastRun() {
         run(JobRequest("a"), succeeds: false)
         run(JobRequest("b"))

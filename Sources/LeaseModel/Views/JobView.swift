@@ -104,6 +104,11 @@ package struct JobView: Hashable, Sendable {
         unrepaired.map { !$0.isEmpty } ?? Self.hasLastRunFailed(success: lastSuccess, failure: lastFailure)
     }
 
+    /// The failed occurrences that keep the job failing. With an older node, that of its last run.
+    package var unrepairedOccurrences: [String] {
+        unrepaired ?? (isFailing ? [lastFailure?.tenure.occurrence].compactMap(\.self) : [])
+    }
+
     package static func hasLastRunFailed(success: JobRun?, failure: JobRun?) -> Bool {
         guard let failure else { return false }
         return success.map { $0.tenure.token < failure.tenure.token } ?? true

@@ -91,16 +91,34 @@ struct Job: Sendable {
     /// A periodic job fails until the failed occurrence, a later scheduled run or a forced run has succeeded. A job
     /// without a period is judged by its last run.
     private mutating func updateLedger(after run: JobRun, hasSucceeded: Bool, isScheduled: Bool) {
-        guard var ledger = ledger.take() else { return }
+        guard var ledger else { return }
         let occurrence = run.tenure.occurrence
         if isScheduled, hasSucceeded { ledger.scheduledSuccess = run.tenure.token }
-        let replacesEarlierFailures = period == .zero || isScheduled || (run.isForced && hasSucceeded)
-        ledger.unrepaired.removeAll { replacesEarlierFailures || (hasSucceeded && $0 == occurrence) }
-        // A full list keeps its oldest entry, which may be the failure of a scheduled run.
-        if !hasSucceeded, !ledger.unrepaired.contains(occurrence), ledger.unrepaired.count < Limits.occurrencesPerJob {
-            ledger.unrepaired.append(occurrence)
+        if period == .zero || (run.isForced && hasSucceeded) {
+            ledger.unrepaired = hasSucceeded ? [] : [occurrence]
+        } else if hasSucceeded {
+            ledger.unrepaired.removeAll { $0 == occurrence || (isScheduled && !Self.isDate($0, after: occurrence)) }
+        } else if !ledger.unrepaired.contains(occurrence), occurrence.withBytes({ completion(of: $0) }) == nil {
+            // A finished occurrence, which only a forced run repeats, needs no repair. No catch-up displaces an entry.
+            if ledger.unrepaired.count == Limits.occurrencesPerJob, isScheduled { ledger.unrepaired.removeFirst() }
+            if ledger.unrepaired.count < Limits.occurrencesPerJob { ledger.unrepaired.append(occurrence) }
         }
         self.ledger = ledger
+    }
+
+    /// Whether both occurrences begin with a year, like those of schedules, and the first one is later. A run that has
+    /// waited can end after the run of a later occurrence.
+    private static func isDate(_ occurrence: String, after other: String) -> Bool {
+        func hasYear(_ text: String) -> Bool {
+            text.utf8.prefix(4).allSatisfy(\.isDigit) && text.utf8.dropFirst(4).first == UInt8(ascii: "-")
+        }
+        return hasYear(occurrence) && hasYear(other) && other.utf8.lexicographicallyPrecedes(occurrence.utf8)
+    }
+
+    /// Gives a job of level 1 its ledger. That level does not mark scheduled runs, so the newest success counts as one.
+    mutating func beginLedger() {
+        let scheduled = period == .zero ? nil : completions.first?.token
+        ledger = Ledger(scheduledSuccess: scheduled ?? FencingToken(0), unrepaired: unrepaired)
     }
 
     /// Makes room in ``completions``. The oldest one leaves, unless it is the newest scheduled success.

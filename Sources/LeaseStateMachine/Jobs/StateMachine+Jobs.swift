@@ -94,7 +94,7 @@ extension StateMachine {
             ?? Job(
                 name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.identity(ofClaim: slot).array,
                 awaitedSince: logTime, lastRunAt: logTime)
-        if settings.hasLevel2, job.ledger == nil { job.ledger = Job.Ledger(unrepaired: job.unrepaired) }
+        if settings.hasLevel2, job.ledger == nil { job.beginLedger() }
         let run = JobRun(endingRun(of: slot), reason: end.reason, isForced: details.job.isForced, details: end.details)
         marks.hit(!hasSucceeded ? .jobFailureRecorded : run.isForced ? .forcedSuccessRecorded : .completionRecorded)
         job.record(run, hasSucceeded: hasSucceeded, period: details.job.period, at: logTime)

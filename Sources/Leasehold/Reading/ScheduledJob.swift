@@ -104,8 +104,7 @@ public struct ScheduledJob: Hashable, Sendable {
         (lastSuccess, lastFailure) = (job.lastSuccess.map(Run.init), job.lastFailure.map(Run.init))
         (isFailing, isOverdue) = (job.isFailing, job.isOverdue)
         running = job.running.map(ActiveRun.init)
-        // A node of version 0.1.0 judges a job by its last run.
-        unrepaired = job.unrepaired ?? (job.isFailing ? [job.lastFailure?.tenure.occurrence].compactMap(\.self) : [])
+        unrepaired = job.unrepairedOccurrences
         self.pauses = [LeasePause](pauses, covering: job.name)
     }
 }

@@ -94,7 +94,9 @@ extension JobView {
     private func state(isPaused: Bool) -> String {
         // The last failure may be that of a catch-up, and need not be the one to repair.
         let isLastFailure = unrepairedOccurrences == [lastFailure?.tenure.occurrence ?? ""]
-        let failing = isLastFailure ? "failing" : "failing for \(unrepairedOccurrences.joined(separator: " and "))"
+        let count = unrepairedOccurrences.count
+        let named = count > 2 ? [unrepairedOccurrences[0], "\(count - 1) more"] : unrepairedOccurrences
+        let failing = isLastFailure ? "failing" : "failing for \(named.joined(separator: " and "))"
         let states = [(isOverdue, "overdue"), (isFailing, failing), (running != nil, "running"), (isPaused, "paused")]
             .filter(\.0).map(\.1)
         return states.isEmpty ? "ok" : states.joined(separator: ", ")

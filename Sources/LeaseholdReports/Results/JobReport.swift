@@ -15,11 +15,6 @@ extension JobView {
             ("pauses", pauses.covering(name).json),
         ])
     }
-
-    /// The failed occurrences that keep the job failing. With an older node, that of its last run.
-    package var unrepairedOccurrences: [String] {
-        unrepaired ?? (isFailing ? [lastFailure?.tenure.occurrence].compactMap(\.self) : [])
-    }
 }
 
 extension RunningJob {

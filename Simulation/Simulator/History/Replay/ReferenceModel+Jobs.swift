@@ -17,7 +17,8 @@ extension ReferenceModel {
         var completions: [Completion] = []
         /// The occurrences that have left that list at level 2, oldest first. Only the last 400 count.
         var older: [String] = []
-        /// The claim of the newest success of a scheduled run at level 2.
+        var hasRunAtLevel2 = false
+        /// The claim of the newest success of a scheduled run at level 2, or else of the last success before.
         var scheduledSuccess: ClaimID?
         /// The failed occurrences that keep the job failing.
         var unrepaired: [String] = []
@@ -62,17 +63,26 @@ extension ReferenceModel {
         guard let position = jobs.firstIndex(where: { $0.name == claim.name }) else { return }
         var job = jobs[position]
         defer { jobs[position] = job }
+        if settings.level >= 2, !job.hasRunAtLevel2 {
+            job.hasRunAtLevel2 = true
+            if job.period != nil { job.scheduledSuccess = job.completions.last?.claimID }
+        }
         let run = JobRun(tenure, reason: reason, isForced: asked.isForced, details: details)
         let period = asked.period == .zero ? nil : asked.period
         (job.period, job.lastRun) = (job.period ?? period, logTime)
         if hasSucceeded { (job.success, job.since) = (run, logTime) } else { job.failure = run }
         let isScheduled = period != nil && !asked.isForced
-        if settings.level < 2 || job.period == nil || isScheduled || (asked.isForced && hasSucceeded) {
+        let isDone = (job.completions.map(\.occurrence) + job.older.suffix(400)).contains(tenure.occurrence)
+        if settings.level < 2 || job.period == nil || (asked.isForced && hasSucceeded) {
             job.unrepaired = hasSucceeded ? [] : [tenure.occurrence]
+        } else if hasSucceeded, isScheduled {
+            let dated = tenure.occurrence.beginsWithYear ? job.unrepaired.filter(\.beginsWithYear) : []
+            job.unrepaired = dated.filter { tenure.occurrence.precedes($0) }
         } else if hasSucceeded {
             job.unrepaired.removeAll { $0 == tenure.occurrence }
-        } else if !job.unrepaired.contains(tenure.occurrence) {
-            job.unrepaired = Array((job.unrepaired + [tenure.occurrence]).prefix(8))
+        } else if !job.unrepaired.contains(tenure.occurrence), !isDone {
+            let all = job.unrepaired + [tenure.occurrence]
+            job.unrepaired = Array(isScheduled ? all.suffix(8) : all.prefix(8))
         }
         if asked.isForced { return }
         if hasSucceeded {
@@ -143,5 +153,12 @@ extension ReferenceModel {
             return view
         }
         return JobViewPage(jobs: views, hasMore: found.count > limit)
+    }
+}
+
+extension String {
+    fileprivate var beginsWithYear: Bool {
+        let bytes = Array(utf8)
+        return bytes.count > 4 && bytes[..<4].allSatisfy(\.isDigit) && bytes[4] == UInt8(ascii: "-")
     }
 }

@@ -13,11 +13,11 @@ package struct Arguments: Sendable {
     /// Flags in the order of the command line, so that the first wrong one is reported.
     private(set) var flagOrder: [String] = []
     private var rawValues: [[UInt8]: [UInt8]] = [:]
-    /// The index of the argument that is, or ends with, the value of ``binaryFlag``.
-    private var binaryValueIndex: Int?
+    /// The indices of the arguments that are, or end with, the value of one of ``binaryFlags``.
+    private var binaryValueIndices: [Int] = []
 
-    /// The only flag whose value may be invalid UTF-8.
-    private static let binaryFlag = "value"
+    /// The flags whose values may be invalid UTF-8. A reason is repaired, because it must not fail a release.
+    private static let binaryFlags = ["value", "reason"]
 
     /// Parses a command line. All flags must be known, because flags may precede the command.
     /// - Parameters:
@@ -57,10 +57,11 @@ package struct Arguments: Sendable {
             try parseFlag(Self.expandShortFlag(word), flags, suggestions ?? flags, raw, &rest)
         }
         // Decoding replaces invalid bytes, and the result could be the name of another lease.
-        for (index, (word, bytes)) in zip(line.prefix(ownCount), raw).enumerated() where index != binaryValueIndex {
+        for (index, (word, bytes)) in zip(line.prefix(ownCount), raw).enumerated()
+        where !binaryValueIndices.contains(index) {
             guard Array(word.utf8) == bytes else {
                 throw CommandError(
-                    .usage, "'\(word)' is not valid UTF-8; only --\(Self.binaryFlag) may contain other bytes")
+                    .usage, "'\(word)' is not valid UTF-8; only --value may contain other bytes")
             }
         }
     }
@@ -77,7 +78,7 @@ package struct Arguments: Sendable {
         }
         flagOrder.append(name)
         defer {
-            if name == Self.binaryFlag { binaryValueIndex = rest.startIndex - 1 }
+            if Self.binaryFlags.contains(name) { binaryValueIndices.append(rest.startIndex - 1) }
             if flag.isRepeatable, let value = values[text: name] {
                 repeatedValues[Array(name.utf8), default: []].append(value)
             }

@@ -86,6 +86,19 @@ final class PauseTests: XCTestCase {
         XCTAssertEqual(log.acquire("jobs/a"), refusal("jobs/"))
     }
 
+    func testClientsLeaveRoomForAdministrators() {
+        _ = log.machine.rights.setRules([RightsRule(identity: "client/a", right: .manage, prefix: "a/")], version: 0)
+        log.checksInvariants = false
+        func pause(_ prefix: String, as identity: String) -> Outcome? {
+            var header = log.header()
+            header.identity = identity
+            return log.apply(Command(header, .pause(PauseRequest(prefix: prefix, duration: nil, by: "x", note: ""))))
+        }
+        let outcomes = (0...Limits.pausesForClients).map { pause("a/\($0)", as: "client/a") }
+        XCTAssertEqual(outcomes.suffix(2), [.pauseChanged(wasPaused: false), .refused(.overloaded)])
+        XCTAssertEqual(pause("b/", as: "admin/ana"), .pauseChanged(wasPaused: false))
+    }
+
     func testLimits() {
         XCTAssertEqual(pause(""), .refused(.nameInvalid))
         XCTAssertEqual(pause("a", for: .zero), .refused(.malformed))

@@ -90,6 +90,8 @@ package enum Limits {
     package static let quotas = 64
     /// There are up to 64 pauses, otherwise ``LeaseError/overloaded``.
     package static let pauses = 64
+    /// From this number of pauses on, only administrators can add one. So no client can prevent their maintenance.
+    package static let pausesForClients = 48
     /// The range of the duration of a pause that has one, otherwise ``LeaseError/malformed``.
     package static let pauseDuration: ClosedRange<Nanoseconds> = .seconds(1)...(.seconds(366 * 86_400))
     /// There are up to 1,000 rules with 64 KiB of text, of which 64 match one identity, otherwise

@@ -9,7 +9,8 @@ internal import LeaseholdBase
 extension StateMachine {
     mutating func pause(_ command: borrowing PauseRequestView, by identity: RawSpan) -> Outcome {
         let replaced = claimStore.pauseStore.entry(withPrefix: command.prefix)
-        guard replaced != nil || claimStore.pauseStore.entries.count < Limits.pauses else { return refuseOverloaded() }
+        let limit = rights.allows(identity, .administer, RawSpan()) ? Limits.pauses : Limits.pausesForClients
+        guard replaced != nil || claimStore.pauseStore.entries.count < limit else { return refuseOverloaded() }
         marks.hit(.prefixPaused)
         let author = administratorNote(by: command.by, note: command.note, identity: identity)
         claimStore.pauseStore.store(

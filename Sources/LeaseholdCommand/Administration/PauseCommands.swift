@@ -31,11 +31,15 @@ extension Subcommand {
         if let duration, !Limits.pauseDuration.contains(duration) {
             throw CommandError(.usage, "--for takes from 1s to 366 days; leave it out for a pause without an end")
         }
-        let request = PauseRequest(prefix: prefix, duration: duration, by: defaultAuthor, note: try arguments.line("note") ?? "")
+        let request = PauseRequest(
+            prefix: prefix, duration: duration, by: defaultAuthor, note: try arguments.line("note") ?? "")
         var session = try ClientSession(arguments)
+        let earlier = (try? session.pauses(overlapping: prefix))?.first { $0.prefix == prefix }
         let wasPaused = try session.changePause(.pause(request))
         arguments.output.warnIfPattern(prefix: prefix)
-        if wasPaused { arguments.output.warn("this pause replaces the end and the note of an earlier one") }
+        if wasPaused {
+            arguments.output.warn("this pause replaces an earlier one" + (earlier.map { ": " + $0.summary } ?? ""))
+        }
         let end = duration.map { "for \(formatDuration($0))" } ?? "until leasehold resume \(prefix)"
         let remaining = JSON.nullable(duration.map { .number($0.milliseconds) })
         try arguments.output.write(.object([("prefix", .string(prefix)), ("remaining_ms", remaining)])) {

@@ -153,8 +153,7 @@ package struct ClientResponseView: ~Escapable {
     /// Who has revoked the claim of a refused command. Nil if the node has not said it.
     package func revocation() throws(ByteDecodingError) -> EndNote? {
         var fields = ByteReader(frameBody.extracting(droppingFirst: ResponseHeader.fieldsOffset))
-        let value = try fields.optionalFields(joining: .revocation)
-        guard !value.isEmpty else { return nil }
+        guard let value = try fields.optionalFields(joining: .revocation) else { return nil }
         var reader = ByteReader(unsafe value.span.bytes)
         return try EndNote?(decoding: &reader)
     }

@@ -16,21 +16,19 @@ package enum OptionalField: UInt8 {
 extension ByteReader {
     /// Reads a block of optional fields, and returns the value of one field as a number. Nil if the block lacks it.
     package mutating func optionalFields(finding field: OptionalField) throws(ByteDecodingError) -> UInt32? {
-        var block = ByteReader(try slice(Int(try uint16())))
-        while let tag = try? block.byte(), let length = try? block.byte(), let value = try? block.slice(Int(length)) {
-            guard tag == field.rawValue else { continue }
-            var reader = ByteReader(value)
-            return length == 0 ? 0 : try reader.uint32()
-        }
-        return nil
+        guard let value = try optionalFields(joining: field) else { return nil }
+        var reader = ByteReader(unsafe value.span.bytes)
+        return value.isEmpty ? 0 : try reader.uint32()
     }
 
-    /// Reads a block of optional fields, and returns a value of any length. Empty if the block lacks it.
-    mutating func optionalFields(joining field: OptionalField) throws(ByteDecodingError) -> [UInt8] {
+    /// Reads a block of optional fields, and returns the bytes of one field. Nil if the block lacks it.
+    mutating func optionalFields(joining field: OptionalField) throws(ByteDecodingError) -> [UInt8]? {
         var block = ByteReader(try slice(Int(try uint16())))
-        var joined: [UInt8] = []
+        var joined: [UInt8]?
         while let tag = try? block.byte(), let length = try? block.byte(), let value = try? block.slice(Int(length)) {
-            if tag == field.rawValue { joined.append(bytes: value) }
+            guard tag == field.rawValue else { continue }
+            if joined == nil { joined = [] }
+            joined?.append(bytes: value)
         }
         return joined
     }

@@ -223,3 +223,15 @@ def test_pause_needs_the_right_to_manage_its_whole_prefix(stage):
     assert prefixes(cluster.admin.value(None, "status")) == ["jobs/billing/", "private/"]
     assert prefixes(worker.value(None, "status")) == ["jobs/billing/"]
     assert "private/" not in worker.table("status")
+
+
+def test_second_pause_names_the_one_that_it_replaces(line, prefix):
+    pause(line, prefix)
+    status, _, warning = line.run("pause", prefix, "--for", "1h")
+    assert status == 0 and "replaces" in warning and "upgrade" in warning, warning
+
+
+def test_reason_with_a_cut_character_does_not_fail_the_release(line, prefix):
+    claim = line.value(None, "acquire", prefix, "--ttl", "1h")["claim"]
+    line.table("release", prefix, "--claim", claim, "--reason", "gr\udcc3")
+    assert line.value(None, "history", prefix)[0]["failure_reason"] == "gr\ufffd"

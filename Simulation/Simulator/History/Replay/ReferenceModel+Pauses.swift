@@ -36,7 +36,9 @@ extension ReferenceModel {
         guard !request.prefix.isEmpty, isValid(name: request.prefix) else { return .refused(.nameInvalid) }
         let replaced = pauses.first { $0.prefix == request.prefix }
         let others = pauses.filter { $0.prefix != request.prefix }
-        guard others.count < 64 else { return .refused(.overloaded) }
+        guard replaced != nil || others.count < (rights.allows(identity, .administer, "") ? 64 : 48) else {
+            return .refused(.overloaded)
+        }
         let pause = PausedPrefix(
             prefix: request.prefix, author: author, since: replaced?.since ?? wallTime,
             until: request.duration.map { logTime + $0 })

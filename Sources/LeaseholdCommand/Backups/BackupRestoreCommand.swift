@@ -31,12 +31,15 @@ extension Subcommand {
             nodes away.
 
             Give the same settings as to leasehold serve, and run the command as the node's user.
-            The command replaces the data directory atomically, and keeps the old data in a subdirectory named previous.
+            The command replaces the data directory atomically. The old data moves to the subdirectory previous, and
+            replaces the data there. But if previous has data, a restored directory that has never left its quarantine is
+            deleted instead, and previous stays. The report says which has happened.
             Surviving nodes can keep running: this node restarts automatically, and the others join the new cluster once
             they have had no leader for 30s. But make sure that the nodes that you cannot reach stay down.
 
-            The command refuses if the old cluster may still be working, if it would replace newer data of the same
-            cluster, or if --quarantine is shorter than a known TTL. It lists all reasons that apply.
+            The command refuses if the old cluster may still be working, if this node or another running node has newer
+            data of the same cluster, if it would delete data that the backup may lack, or if --quarantine is shorter
+            than a known TTL. It lists all reasons that apply.
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
             Clients of the old cluster learn that their leases have ended (restored). The clock of this machine must be

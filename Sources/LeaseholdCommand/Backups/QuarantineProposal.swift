@@ -36,8 +36,8 @@ package struct QuarantineProposal {
     /// Explains the proposal, its risk, and how to use it.
     package var advice: String {
         """
-        A quarantine of \(formatDuration(duration)) may be enough. In the 30 days before the backup, the longest TTL that clients have
-        requested was \(formatDuration(longestHold)), including lock-delays. If a client has requested a longer one since, or
+        A quarantine of \(formatDuration(duration)) may be enough. As far as the backup and the data directory know, the longest TTL
+        that clients have requested was \(formatDuration(longestHold)), including lock-delays. If a client has requested a longer one since, or
         an operator has used a longer revoke --grace, two clients may hold the same lease.
         To use the proposal, wait until that time has passed since the old cluster stopped, and run:
           leasehold backup end-quarantine --force

@@ -10,6 +10,8 @@ internal import LeaseholdWire
 package struct RestoreGuards {
     private let isForced: Bool
     private var reasons: [(code: ErrorCode, text: String)] = []
+    /// The other nodes that have answered. This node is judged by its directory.
+    private var survivors: [NodeStatus] = []
 
     /// Guards that have found nothing yet.
     package init(isForced: Bool = false) { self.isForced = isForced }
@@ -25,6 +27,7 @@ package struct RestoreGuards {
         let addresses = (declaration.list.nodes + [declaration.own]).compactMap { Endpoint($0.clientAddress) }
         let probe = try ClusterProbe.askOrFail(
             .statusOfMembers, at: addresses, within: lookupTime + answerTime, answerTime: answerTime)
+        survivors = probe.nodes.map(\.status).filter { $0.clientAddress != declaration.own.clientAddress }
         if let status = probe.nodes.map(\.status).first(where: \.isUpToDate) {
             add(
                 "The node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a leader. This node "
@@ -54,26 +57,14 @@ package struct RestoreGuards {
     ) throws(CommandError) {
         guard !isForced else { return }
         var all = self
-        let previous = "\(directory)/\(DirectoryReplacement.previous)"
         let header = backup.header
-        let source = Self.describe(LogPosition(index: header.lastIndex, term: header.lastTerm), at: header.wallTime)
-        func comparison(_ folder: String, _ contents: RestoreTarget.Contents) -> String {
-            let origin = contents.cluster == header.cluster ? "" : ", in a cluster that was restored from the same one"
-            return "\(folder) has newer data than the backup: \(Self.describe(contents.last, at: contents.wallTime))"
-                + "\(origin), against \(source). The new cluster would lack all changes to records, jobs, rules and "
-                + "settings between the two."
-        }
-        func alternative(_ folder: String) -> String {
-            "To restore the newer data, give \(shellQuoted(folder)) instead of \(shellQuoted(path))."
-        }
+        let texts = RestoreRiskTexts(backup: header, path: path, target: target, directory: directory)
+        let ahead = survivors.filter { RestoreTarget.mayBeAhead($0, of: header) }
+        if !ahead.isEmpty { all.add(texts.survivors(ahead)) }
         for risk in target.risks(ofRestoring: backup, quarantine: quarantine) {
             switch risk {
-            case .newerData(let contents):
-                let fate = target.keepsCurrent ? "would move to \(previous)" : "would be deleted"
-                let loss = target.deletesPrevious ? ", and replace the data there" : ""
-                all.add("\(comparison(directory, contents)) That data \(fate)\(loss). \(alternative(directory))")
-            case .newerPrevious(let contents):
-                all.add("\(comparison(previous, contents)) That data would be deleted. \(alternative(previous))")
+            case .current(let contents, let difference): all.add(texts.current(contents, difference))
+            case .previous(let contents, let difference): all.add(texts.previous(contents, difference))
             case .shortQuarantine(let longestHold):
                 let needed = formatDuration(QuarantineProposal(longestHold: longestHold).duration)
                 all.add(
@@ -90,8 +81,4 @@ package struct RestoreGuards {
     }
 
     private mutating func add(_ text: String, _ code: ErrorCode = .usage) { reasons.append((code, text)) }
-
-    private static func describe(_ last: LogPosition, at time: WallTime) -> String {
-        "entry \(last.index) of term \(last.term) from \(calendarTime(time)) UTC"
-    }
 }

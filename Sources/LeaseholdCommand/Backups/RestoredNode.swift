@@ -36,6 +36,8 @@ package struct RestoredNode {
     private let plan: Restoration
     private let backup: Backup
     private let rights: RestoredRights
+    /// What the directory contained before.
+    private let target: RestoreTarget
 
     /// How long a running node may take to notice a restore and to restart.
     private static var adoptionTimeout: Nanoseconds { .seconds(30) }
@@ -74,7 +76,7 @@ package struct RestoredNode {
                 backup, as: node, at: clock, quarantine: quarantine, seed: seed, droppingRules: rights.dropsRules,
                 usesTLS: rights.usesTLS, droppingCredentials: rights.dropsCredentials, blocking: rights.blocked)
         } catch { throw CommandError(error, restoring: path) }
-        try Self.replace(directory, with: plan, journal) { (target) throws(CommandError) in
+        target = try Self.replace(directory, with: plan, journal) { (target) throws(CommandError) in
             try guards.requireNone(restoring: backup, from: path, onto: target, in: directory, quarantine: quarantine)
         }
         (self.path, self.directory, self.plan) = (path, directory, plan)
@@ -82,10 +84,11 @@ package struct RestoredNode {
 
     /// Stages the restored directory, and waits until it is in place.
     /// - Parameter approve: Throws if the contents of the directory must not be replaced.
+    /// - Returns: What the directory contained before.
     private static func replace(
         _ directory: String, with plan: Restoration, _ journal: JournalConfiguration,
         approve: (RestoreTarget) throws(CommandError) -> Void
-    ) throws(CommandError) {
+    ) throws(CommandError) -> RestoreTarget {
         // A refusal leaves no new directory behind.
         if try BackupFile.kind(of: directory) == .missing { try approve(RestoreTarget()) }
         let lock: File
@@ -120,6 +123,7 @@ package struct RestoredNode {
         } catch { throw CommandError(error, making: directory) }
         try completeReplacement(in: directory)
         withExtendedLifetime(lock) {}
+        return target
     }
 
     /// Waits until a running node has completed a pending replacement, or completes it for a stopped one.
@@ -160,11 +164,13 @@ package struct RestoredNode {
             ("file", .string(path)), ("old_cluster", .string(old.cluster.description)),
             ("old_last", .number(old.lastIndex.rawValue)),
             ("old_wall_time_ms", .number(old.wallTime.rawValue / 1_000_000)),
-            ("proposed_quarantine_ms", .number(QuarantineProposal(backup).duration.milliseconds)),
+            ("proposed_quarantine_ms", .number(proposal.duration.milliseconds)),
             ("rules", .array(plan.rights.jsonRules)), ("blocked", .array(plan.rights.blocked.map { .string($0) })),
             ("credentials", .array(credentials.map { .decimalString($0.id.rawValue) })),
         ]
     }
+
+    private var proposal: QuarantineProposal { QuarantineProposal(longestHold: target.longestHold(restoring: backup)) }
 
     private var credentials: [Credential] {
         plan.credentials.page(after: CredentialID(0), maxBytes: .max).credentials.filter {
@@ -199,11 +205,20 @@ package struct RestoredNode {
             ("old cluster", backup.header.cluster.description),
             ("from", "entry \(backup.header.lastIndex) of \(calendarTime(backup.header.wallTime)) UTC"),
         ]
-        let proposal = QuarantineProposal(backup)
         let advice =
             proposal.duration < plan.quarantine
             ? "\n\(proposal.advice)\n" : proposal.longestHold > plan.quarantine ? "\n\(proposal.warning)\n" : ""
-        return fieldTable(rows.map { (key: $0.0, value: $0.1) }) + advice + dateWarning + rightsText + nextSteps
+        let fields = fieldTable((rows + oldDataRows).map { (key: $0.0, value: $0.1) })
+        return fields + advice + dateWarning + rightsText + nextSteps
+    }
+
+    private var oldDataRows: [(String, String)] {
+        let previous = "\(directory)/\(DirectoryReplacement.previous)"
+        if target.deletesCurrent {
+            return [("old data", "deleted, because it had never left its quarantine; \(previous) is unchanged")]
+        }
+        let loss = target.deletesPrevious ? ", whose earlier data was deleted" : ""
+        return target.keepsCurrent ? [("old data", "moved to \(previous)\(loss)")] : []
     }
 
     private var dateWarning: String {

@@ -21,6 +21,10 @@ struct BackupVisitor: JournalVisitor {
     private(set) var uncommittedCount = 0
     /// Why the directory cannot be backed up, if so.
     private(set) var failure: BackupError?
+    /// See ``StoppedNode/restorePoint``.
+    private(set) var restorePoint: LogTime?
+    /// See ``StoppedNode/mayHaveOwnChanges``.
+    private(set) var mayHaveOwnChanges = false
 
     private let hashSeed: UInt64
     private let knownLevel: UInt64
@@ -90,6 +94,9 @@ struct BackupVisitor: JournalVisitor {
             return fail(
                 .contradiction("the snapshot \(position.index) holds the state of \(machine.value.appliedIndex)"))
         }
+        restorePoint = machine.value.isUnchangedSinceRestore ? machine.value.logTime : nil
+        // A later snapshot does not say which entries it has replaced.
+        mayHaveOwnChanges = restorePoint == nil
         return true
     }
 
@@ -129,7 +136,9 @@ struct BackupVisitor: JournalVisitor {
         let stamp = EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime)
         do throws(UnsupportedCommandError) {
             switch header.kind {
-            case .command: try unsafe machine.value.apply(entry.payload.span.bytes, at: stamp, into: &output)
+            case .command:
+                try unsafe machine.value.apply(entry.payload.span.bytes, at: stamp, into: &output)
+                if !mayHaveOwnChanges { mayHaveOwnChanges = isClientChange(entry.payload) }
             case .membership:
                 (membership, membershipIndex) = (entry.payload, header.index)
                 if position == .zero { bootstrapPayload = entry.payload }
@@ -142,6 +151,17 @@ struct BackupVisitor: JournalVisitor {
             return
         }
         position = LogPosition(index: header.index, term: header.term)
+    }
+
+    /// Whether the command that was just applied has changed something that clients would miss.
+    private func isClientChange(_ payload: [UInt8]) -> Bool {
+        if case .refused = output.outcome { return false }
+        switch (try? unsafe Command(decoding: payload.span.bytes))?.operation {
+        // The claims of the old cluster end anyway, and a new claim has counted when it was acquired.
+        case .renew, .release, .cancel: return false
+        case .endQuarantine, .holdQuarantine: return false
+        default: return true
+        }
     }
 
     /// Records the first failure.

@@ -17,6 +17,11 @@ package struct StoppedNode: Sendable {
     package let uncommittedCount: Int
     /// Why the newest snapshot could not be used, if so. The state was restored from an older one and the log.
     package let warning: JournalError?
+    /// The log time of the backup from which the cluster was restored. Nil if it was not restored, or if a later snapshot
+    /// has replaced that of the restore.
+    let restorePoint: LogTime?
+    /// False if clients have certainly changed nothing since the cluster was initialized or restored.
+    let mayHaveOwnChanges: Bool
 
     /// Recovers a data directory like a start of the node, but changes nothing in it.
     ///
@@ -51,6 +56,8 @@ package struct StoppedNode: Sendable {
         guard !visitor.membership.isEmpty else { throw .nothingCommitted }
         uncommittedCount = visitor.uncommittedCount
         warning = journal.snapshotWarning
+        restorePoint = visitor.restorePoint
+        mayHaveOwnChanges = visitor.mayHaveOwnChanges
         backup = try visitor.backup(of: journal.identity)
     }
 }

@@ -176,9 +176,10 @@ def test_restore_on_the_running_survivor(declared):
 @pytest.mark.nightly
 @pytest.mark.timeout(300)
 def test_survivor_follows_a_restore_after_30_s_without_a_leader(declared):
-    backup, _, _ = save_and_lose_two_disks(declared)
-    survivor = declared.nodes[1]
+    save_and_lose_two_disks(declared)
+    survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
     survivor.kill()
+    declared.line.value(None, "backup", "save", backup, "--data", survivor.data)
     survivor.start()
     started_at = boot_time()
     restored = restore(declared, declared.nodes[2], backup)

@@ -26,6 +26,14 @@ final class FileTests: XCTestCase {
         XCTAssertEqual(try FileSystem.readAll("\(directory.path)/a"), [1])
     }
 
+    func testTailIsReadFromAFileOfAnySize() throws {
+        let path = "\(directory.path)/log"
+        try FileSystem.writeAll([1, 2], to: path)
+        XCTAssertEqual(try FileSystem.readTail(path, maxBytes: 3), [1, 2])
+        try FileSystem.writeAll([UInt8](repeating: 0, count: 2 << 20) + [1, 2], to: path)
+        XCTAssertEqual(try FileSystem.readTail(path, maxBytes: 3), [0, 1, 2])
+    }
+
     func testFilledFileContainsZeros() throws {
         let path = "\(directory.path)/segment"
         try File(path, .create).fillWithZeros(0..<(1 << 20) + 17)

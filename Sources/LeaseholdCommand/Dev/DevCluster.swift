@@ -237,7 +237,7 @@ struct DevCluster: ~Copyable {
 
     /// The last lines of a node's log.
     private func lastLogLines(_ id: Int) -> [String] {
-        guard let bytes = try? FileSystem.readAll(plan.logFile(id)) else { return [] }
+        guard let bytes = try? FileSystem.readTail(plan.logFile(id), maxBytes: 64 << 10) else { return [] }
         let lines = bytes.split(separator: UInt8(ascii: "\n")).suffix(3)
         return lines.map { printable(String(decoding: $0, as: UTF8.self)) }
     }

@@ -31,15 +31,29 @@ extension FileSystem {
         case repeatedly
     }
 
+    /// Whether a path stands for standard input. Read such a path through ``StandardStream/input``, because Linux cannot
+    /// open `/dev/stdin` if it is a socket, or a pipe of another user.
+    package static func isStandardInput(_ path: String) -> Bool { path == "-" || path == "/dev/stdin" }
+
+    /// Whether a path leads to a pipe or a socket.
+    package static func isPipe(_ path: String) -> Bool { unsafe leasehold_is_pipe(path) != 0 }
+
+    /// Reads the last bytes of a regular file of any size.
+    package static func readTail(_ path: String, maxBytes: Int) throws(SystemError) -> [UInt8] {
+        let file = try File(path, .read)
+        var bytes: [UInt8] = []
+        try file.read(at: max(0, try file.size() - maxBytes), count: maxBytes, appendingTo: &bytes)
+        return bytes
+    }
+
     /// Reads a file to its end. The size that the file reports is not used: it is 0 for pipes and in `/proc`.
     /// - Parameter maxBytes: The limit, a multiple of 1 KiB. At most one more byte is read.
     package static func readAll(
         _ path: String, maxBytes: Int = 1 << 20, _ frequency: ReadFrequency = .repeatedly
     ) throws(FileReadError) -> [UInt8] {
         // Opening a named pipe would wait for its writer.
-        if frequency == .repeatedly, unsafe path == "-" || leasehold_is_pipe(path) != 0 { throw .notRepeatable }
-        // Linux cannot open /dev/stdin if it is a socket, or a pipe of another user.
-        if frequency == .once, path == "-" || path == "/dev/stdin" { return try readAll(.input, maxBytes: maxBytes) }
+        if frequency == .repeatedly, path == "-" || isPipe(path) { throw .notRepeatable }
+        if frequency == .once, isStandardInput(path) { return try readAll(.input, maxBytes: maxBytes) }
         let file = try openForReading(path)
         defer { extendLifetime(file) }
         let stream = StandardStream(descriptor: file.number)

@@ -12,16 +12,18 @@ package enum BackupFile {
     /// The name that stands for standard input or output.
     static var standardStream: String { "-" }
 
-    /// Reads and checks a whole file, or standard input.
+    /// Reads and checks a whole file, a pipe, or standard input.
     package static func read(_ path: String) throws(CommandError) -> (backup: Backup, id: SnapshotID) {
-        guard path != standardStream else {
+        if FileSystem.isStandardInput(path) {
             guard !StandardStream.input.isTerminal else {
                 throw CommandError(.usage, "standard input is a terminal; redirect it from a backup, or name a file")
             }
-            // A pipe holds 64 KiB.
-            return try read("standard input", size: nil) { (_) throws(SystemError) in
-                try StandardStream.input.read(atMost: 64 << 10)
-            }
+            return try read("standard input", from: .input)
+        }
+        if FileSystem.isPipe(path) {
+            let pipe = try open(path)
+            defer { extendLifetime(pipe) }
+            return try read(path, from: StandardStream(descriptor: pipe.number))
         }
         try checkIsFile(path)
         let file = try open(path)
@@ -30,6 +32,13 @@ package enum BackupFile {
             try file.read(at: offset, count: chunkBytes, appendingTo: &chunk)
             return chunk
         }
+    }
+
+    private static func read(
+        _ name: String, from stream: StandardStream
+    ) throws(CommandError) -> (backup: Backup, id: SnapshotID) {
+        // A pipe holds 64 KiB.
+        try read(name, size: nil) { (_) throws(SystemError) in try stream.read(atMost: 64 << 10) }
     }
 
     /// - Parameter source: Returns the bytes that follow an offset, and none at the end.

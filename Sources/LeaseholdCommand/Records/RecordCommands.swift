@@ -88,6 +88,7 @@ extension Subcommand {
         summary: "Write the record of a lease, for its next holder.",
         details: """
             TEXT is the new content, at most 16 KiB. If it may begin with a dash, put it last, after --.
+            Empty input from a pipe or from standard input is refused. To empty a record, give "" as TEXT.
 
             While the lease is held, only its holder can write, with --claim. So a former holder never overwrites the
             progress of its successor. Holders with a capacity above 1 also need --if-version. If nobody
@@ -122,7 +123,15 @@ extension Subcommand {
     private static func content(_ arguments: Arguments) throws(CommandError) -> [UInt8] {
         switch (arguments.positionals.dropFirst().first, arguments.text("file")) {
         case (let text?, nil): return Array(text.utf8)
-        case (nil, let path?): return try RecordFile.read(path, .once)
+        case (nil, let path?):
+            let content = try RecordFile.read(path, .once)
+            // A pipe is also empty if its writer has failed.
+            if content.isEmpty, FileSystem.isStandardInput(path) || FileSystem.isPipe(path) {
+                let source = FileSystem.isStandardInput(path) ? "standard input" : path
+                throw CommandError(
+                    .usage, "\(source) is empty, so nothing was written; to empty the record, give \"\" as TEXT")
+            }
+            return content
         default: throw CommandError(.usage, "give either TEXT or --file")
         }
     }

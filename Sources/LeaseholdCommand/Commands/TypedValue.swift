@@ -25,6 +25,9 @@ enum TypedValue {
     ///   - origin: Where the value was given.
     static func check(_ value: String, of flag: Flag?, origin: String) throws(CommandError) {
         guard let mistake = mistake(in: value, of: flag) else { return }
+        guard !CredentialFile.containsSecret(value) else {
+            throw CommandError(.usage, "\(origin): \(CredentialFile.secretAsPathReason)")
+        }
         var message = "\(origin): <\(value)> \(mistake)"
         if let flag, let content = storedContent(of: flag) {
             let place = value.hasPrefix("/") ? "" : " below its working directory"
@@ -41,14 +44,29 @@ enum TypedValue {
         let isList = flag?.placeholder?.contains(",") == true
         if !isList, hasStraySpace(value) { return "begins or ends with white space; remove it" }
         if hasQuotes(value) { return "has quotes, which would be part of the value; remove them" }
-        guard flag?.takesPath ?? true else { return nil }
-        if value.hasPrefix("~") { return "begins with a tilde, which only a shell expands; write the full path" }
-        if value.hasPrefix("$") { return "begins with a variable, which only a shell expands; write the full path" }
-        let isOptionalOutput = flag?.name == "audit" || flag?.name == "backup-dir"
-        if isOptionalOutput, ["off", "false", "none"].contains(value) {
-            return "would be taken as a path; to turn this off, leave the setting out"
+        let takesPath = flag?.takesPath ?? true
+        guard let path = takesPath ? value : value.removingPrefix("unix:") else { return nil }
+        if path.hasPrefix("~") { return "has a tilde, which only a shell expands; write the full path" }
+        if hasVariable(path) {
+            return "has a variable, which only a shell expands; write the full path"
         }
-        return nil
+        guard flag?.name == "audit" || flag?.name == "backup-dir" else { return nil }
+        switch value.asciiLowercased {
+        case "off", "false", "no", "none", "0":
+            return "would be taken as a path; to turn this off, leave the setting out"
+        case "on", "true", "yes", "1": return "would be taken as a path; to turn this on, give the full path"
+        case "-": return "would be taken as a path, not as standard output; give the full path"
+        default: return nil
+        }
+    }
+
+    /// Whether a part of a path begins with a dollar sign, or contains `$NAME`, `${name}` or `$(name)`.
+    private static func hasVariable(_ path: String) -> Bool {
+        if path.hasPrefix("$") || path.contains("/$") { return true }
+        return zip(path.utf8, path.utf8.dropFirst()).contains { sign, next in
+            let isCapital = (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(next)
+            return sign == UInt8(ascii: "$") && (isCapital || "{(".utf8.contains(next))
+        }
     }
 
     /// What a node stores at the path of a flag.
@@ -63,9 +81,9 @@ enum TypedValue {
 }
 
 extension Subcommand {
-    /// Checks the paths on the command line.
+    /// Checks the paths on the command line, including those of sockets.
     func refuseMistypedPaths(given: Arguments) throws(CommandError) {
-        for flag in flags where flag.takesPath {
+        for flag in flags where flag.takesPath || flag.placeholder == "ADDRESS" {
             if let path = given.text(flag.name) { try TypedValue.check(path, of: flag, origin: "--\(flag.name)") }
         }
         for (parameter, path) in zip(parameters, given.positionals) where parameter.takesPath {

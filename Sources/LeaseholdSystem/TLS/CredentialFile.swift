@@ -11,6 +11,10 @@ package struct CredentialFile: Sendable {
     /// How every secret begins.
     package static var secretPrefix: String { "leasehold_" }
     private static var secretBytes: Int { 53 }
+    /// What to say instead of a path that contains a secret.
+    package static var secretAsPathReason: String {
+        "this looks like a credential, not like a path; save it in a file, and name that file"
+    }
 
     private let path: String
     private var credential: [UInt8]
@@ -39,16 +43,22 @@ package struct CredentialFile: Sendable {
         return credential
     }
 
+    /// Whether a text may contain a secret, even within quotes or white space. No message may repeat such a text.
+    package static func containsSecret(_ text: String) -> Bool {
+        let bytes = Array(text.utf8)
+        return bytes.indices.contains { start in
+            let candidate = bytes[start...].prefix(secretBytes)
+            return candidate.count == secretBytes && candidate.starts(with: secretPrefix.utf8)
+                && !candidate.contains(UInt8(ascii: "/"))
+        }
+    }
+
     private static func read(_ path: String) throws(TLSError) -> [UInt8] {
         var bytes: [UInt8]
         do throws(FileReadError) { bytes = try FileSystem.readAll(path, maxBytes: maxBytes, .repeatedly) } catch {
             // Errors end up in logs.
-            guard path.hasPrefix(secretPrefix), path.utf8.count >= secretBytes else {
-                throw .invalidFile(path: path, reason: "\(error)")
-            }
-            throw .invalidFile(
-                path: secretPrefix + "…",
-                reason: "this looks like a credential, not like a path; save it in a file, and name that file")
+            guard containsSecret(path) else { throw .invalidFile(path: path, reason: "\(error)") }
+            throw .invalidFile(path: secretPrefix + "…", reason: secretAsPathReason)
         }
         if bytes.starts(with: "\u{FEFF}".utf8) { bytes.removeFirst(3) }
         while let last = bytes.last, last <= 0x20 { bytes.removeLast() }

@@ -67,6 +67,62 @@ def test_mistakes_leave_the_rules_as_they_are(admin):
     assert prefixes(admin) == []
 
 
+@pytest.mark.parametrize("form", PIPES)
+def test_empty_pipe_leaves_the_record_as_it_is(admin, form):
+    name = f"kept-{form}"
+    version = admin.value(None, "record", "put", name, "4711", "--if-version", "0")["version"]
+    result = shell(admin, PIPES[form].format("false", f"leasehold record put {name} --if-version {version} --file"))
+    assert result.returncode == 64 and 'give "" as TEXT' in result.stderr, result
+    assert admin.run("record", "get", name, "--raw")[1] == "4711"
+    admin.value(None, "record", "put", name, "", "--if-version", version)
+    assert admin.run("record", "get", name, "--raw")[:2] == (0, "")
+
+
+@pytest.mark.parametrize("form", PIPES)
+def test_backup_is_read_from_a_pipe(stage, admin, form):
+    admin.value(None, "backup", "save", f"{stage.directory}/saved")
+    restore = f"leasehold backup restore --data new --nodes {Cluster(stage, 'new', nodes=1).endpoints} --drop rules"
+    for command in ("leasehold backup inspect", restore):
+        result = shell(admin, PIPES[form].format("cat saved", command), stage.directory)
+        assert result.returncode == 0 and "cluster" in result.stdout, result
+
+
+@pytest.mark.parametrize("form", ["{}", "{}\r", '"{}"', "\ufeff{}"])
+def test_secret_in_place_of_a_path_is_not_repeated(admin, form):
+    secret = "x" * 43
+    value = form.format(f"leasehold_{secret}")
+    with_variable = CommandLine(admin.binary, admin.environment["LEASEHOLD_ENDPOINTS"], LEASEHOLD_CREDENTIAL_FILE=value)
+    for status, _, error in (admin.run("list", "--credential-file", value), with_variable.run("list")):
+        assert status != 0 and "looks like a credential" in error and secret not in error, error
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "cause"),
+    [
+        ("audit", "no", "to turn this off"),
+        ("audit", "OFF", "to turn this off"),
+        ("audit", "true", "to turn this on"),
+        ("audit", "-", "not as standard output"),
+        ("backup-dir", "no", "to turn this off"),
+        ("listen-client", "unix:~/s", "tilde"),
+        ("data", "/x/$USER/y", "variable"),
+        ("data", "/x/a-${user}", "variable"),
+        ("data", "/x/a-$USER", "variable"),
+    ],
+)
+def test_value_that_is_not_meant_as_a_path_is_refused(stage, name, value, cause):
+    line, file = CommandLine(stage.binary, ""), pathlib.Path(stage.directory, "conf")
+    file.write_text(f"{name} = {value}")
+    assert cause in refusal(line, *CHECK, f"--{name}={value}")
+    assert cause in refusal(line, *CHECK, "--config", str(file))
+
+
+def test_path_may_resemble_a_mistake(stage):
+    words = "leasehold serve --check --nodes 127.0.0.1 --data 'c$/a~' --audit ./no --listen-http off"
+    result = shell(CommandLine(stage.binary, ""), words, stage.directory)
+    assert result.returncode == 0, result
+
+
 def test_endless_record_is_refused(admin):
     assert "(too_large)" in shell(admin, "yes | leasehold record put a --if-version 0 --file -").stderr
 

@@ -27,7 +27,7 @@ const (
 )
 
 // secretPattern recognizes a credential that is given as a path. An error about that file would reveal it in logs.
-var secretPattern = regexp.MustCompile(`^\s*leasehold_[\w-]{43}\s*$`)
+var secretPattern = regexp.MustCompile(`leasehold_[\w-]{43}`)
 
 var pemEndPattern = regexp.MustCompile(`-----END [\w ]+-----`)
 

@@ -146,7 +146,7 @@ func TestEventReaderDeliversOnlyCompleteEvents(t *testing.T) {
 
 func TestSecretGivenAsPathIsNotRepeated(t *testing.T) {
 	secret := "leasehold_" + strings.Repeat("x", 43)
-	_, err := Config{CredentialFile: secret + "\n"}.withDefaults(func(string) string { return "" })
+	_, err := Config{CredentialFile: "'" + secret + "'\n"}.withDefaults(func(string) string { return "" })
 	if err == nil || strings.Contains(err.Error(), secret) {
 		t.Errorf("the error is %v", err)
 	}

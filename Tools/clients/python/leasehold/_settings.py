@@ -28,7 +28,7 @@ def find_identity_files(
     """Returns absolute paths: the files are read later, possibly after a change of the working directory."""
     paths = tls or variables.get("LEASEHOLD_TLS"), credential_file or variables.get("LEASEHOLD_CREDENTIAL_FILE")
     # An error about that file would reveal the secret in logs.
-    if re.fullmatch(r"leasehold_[\w-]{43}", str(paths[1]).strip()):
+    if re.search(r"leasehold_[\w-]{43}", str(paths[1])):
         raise ValueError("a credential was given as a path; save it in a file, and name that file")
     return IdentityFiles(*(str(pathlib.Path(path).absolute()) if path else None for path in paths))
 

@@ -65,5 +65,5 @@ def test_argument_takes_precedence_and_an_empty_variable_is_missing():
 def test_secret_given_as_a_path_is_not_repeated():
     secret = "leasehold_" + "x" * 43
     with pytest.raises(ValueError, match="save it in a file") as failure:
-        find_identity_files(None, None, {"LEASEHOLD_CREDENTIAL_FILE": secret + "\n"})
+        find_identity_files(None, None, {"LEASEHOLD_CREDENTIAL_FILE": f'"{secret}"\n'})
     assert secret not in str(failure.value)

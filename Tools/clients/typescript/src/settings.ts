@@ -32,7 +32,7 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
   const tls = options.tls || environment.LEASEHOLD_TLS || undefined;
   const credentialFile = options.credentialFile || environment.LEASEHOLD_CREDENTIAL_FILE || undefined;
   // An error about that file would reveal the secret in logs.
-  if (/^\s*leasehold_[\w-]{43}\s*$/.test(credentialFile ?? "")) {
+  if (/leasehold_[\w-]{43}/.test(credentialFile ?? "")) {
     throw new TypeError("a credential was given as a path; save it in a file, and name that file");
   }
   const given = options.endpoints ?? (environment.LEASEHOLD_ENDPOINTS || undefined);

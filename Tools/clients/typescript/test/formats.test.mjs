@@ -60,7 +60,7 @@ test("results keep all digits and bytes in JSON", () => {
 test("a secret that is given as a path is not repeated", () => {
   const secret = `leasehold_${"x".repeat(43)}`;
   assert.throws(
-    () => resolveSettings({}, { LEASEHOLD_CREDENTIAL_FILE: `${secret}\n` }),
+    () => resolveSettings({}, { LEASEHOLD_CREDENTIAL_FILE: `"${secret}"\n` }),
     (error) => error.message.includes("save it in a file") && !error.stack.includes(secret),
   );
 });

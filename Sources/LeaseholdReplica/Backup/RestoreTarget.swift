@@ -91,7 +91,9 @@ package struct RestoreTarget: Sendable {
         let source = Contents(backup)
         var risks: [Risk] = []
         if let current, let difference = difference(of: current, from: source) {
-            if deletesCurrent || current.continues(source.cluster) { risks.append(.current(current, difference)) }
+            // A restored cluster may continue the backup's history through several restores.
+            let mayContinue = difference == .unknownLineage ? current.predecessor != nil : current.continues(source.cluster)
+            if deletesCurrent || mayContinue { risks.append(.current(current, difference)) }
         }
         if let previous, deletesPrevious, let difference = difference(of: previous, from: source) {
             risks.append(.previous(previous, difference))

@@ -190,6 +190,7 @@ final class RestoreTargetTests: XCTestCase {
         XCTAssertEqual(risks(of: older, on: disk), ["data: unknownLineage"])
         try start(&disk, applying: [.endQuarantine])
         XCTAssertEqual(risks(of: try state(of: disk), on: disk), ["previous: unknownLineage"])
+        XCTAssertEqual(risks(of: older, on: disk), ["data: unknownLineage", "previous"])
     }
 
     func testRunningNodeIsAheadByItsUncommittedEntriesToo() throws {

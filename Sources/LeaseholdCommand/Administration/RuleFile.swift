@@ -48,7 +48,10 @@ package func parseRule(identity: String, right: String, prefix: String) throws(C
         throw CommandError(.usage, "a backup contains all leases, so its rule takes no prefix")
     }
     guard rule.isValid else {
-        throw CommandError(.usage, "names have up to 255 bytes without control characters, and * only at their end")
+        throw CommandError(
+            .usage,
+            "'\(identity)' or '\(prefix)' is invalid: identities and prefixes have up to 255 bytes without control "
+                + "characters, and an identity is not empty, and has a * only at its end")
     }
     guard namesKind(identity) else {
         throw CommandError(.usage, "no client is called '\(identity)'; did you mean client/\(identity)?")

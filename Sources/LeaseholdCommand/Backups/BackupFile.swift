@@ -132,11 +132,12 @@ package enum BackupFile {
     /// Throws if the path exists, because a backup never replaces a file.
     package static func requireAbsent(_ path: String) throws(CommandError) {
         guard try kind(of: path) == .missing else {
-            throw CommandError(.usage, "\(path) already exists and is not overwritten; choose another name")
+            let advice = path == "/dev/stdout" ? "give - for standard output" : "choose another name"
+            throw CommandError(.usage, "\(path) already exists and is not overwritten; \(advice)")
         }
         guard try kind(of: FileSystem.directory(of: path)) == .directory else {
             throw CommandError(
-                .ioError, "\(path) cannot be written: \(FileSystem.directory(of: path)) is not a directory")
+                .ioError, "\(path) cannot be written: there is no directory \(FileSystem.directory(of: path))")
         }
     }
 

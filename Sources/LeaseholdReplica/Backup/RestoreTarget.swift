@@ -92,7 +92,8 @@ package struct RestoreTarget: Sendable {
         var risks: [Risk] = []
         if let current, let difference = difference(of: current, from: source) {
             // A restored cluster may continue the backup's history through several restores.
-            let mayContinue = difference == .unknownLineage ? current.predecessor != nil : current.continues(source.cluster)
+            let mayContinue =
+                difference == .unknownLineage ? current.predecessor != nil : current.continues(source.cluster)
             if deletesCurrent || mayContinue { risks.append(.current(current, difference)) }
         }
         if let previous, deletesPrevious, let difference = difference(of: previous, from: source) {

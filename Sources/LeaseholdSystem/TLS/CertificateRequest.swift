@@ -76,7 +76,9 @@ package struct CertificateRequest: Hashable, Sendable {
         for host in hosts where !Self.isHost(host) {
             throw .failed("'\(host)' is neither a host name nor an IP address")
         }
-        let names = (uri.map { ["URI:\($0)"] } ?? []) + hosts.map { (Self.isAddress($0) ? "IP:" : "DNS:") + $0 }
+        let names =
+            (uri.map { ["URI:\($0)"] } ?? [])
+            + hosts.map { Self.isAddress($0) ? "IP:" + $0 : "DNS:" + ($0.removingSuffix(".") ?? $0) }
         // The number must be positive as a signed one.
         let serial: UInt64
         do throws(SystemError) { serial = try SystemRandom.next() >> 1 | 1 } catch { throw .failed("\(error)") }

@@ -141,6 +141,12 @@ def test_renewal_with_more_hosts_keeps_the_old_ones(stage):
         assert found == expected, f"host names of {name}"
 
 
+def test_last_dot_of_a_host_is_not_part_of_the_certificate(stage):
+    certs = create(stage, "certs", "--nodes", "127.0.0.1", "--host", "leases.example.")
+    check = ["openssl", "x509", "-noout", "-checkhost", "leases.example", "-in", f"{certs}/node-127.0.0.1/tls.crt"]
+    assert "does match" in processes.run(check, 10)[1]
+
+
 def test_renewal_refuses_a_host_for_an_unknown_node(stage):
     CommandLine(stage.binary, "").failure(
         64, "usage", "cert", "renew", create(stage, "certs"), "--host", "127.0.0.4=lost.example"

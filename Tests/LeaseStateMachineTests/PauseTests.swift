@@ -87,13 +87,16 @@ final class PauseTests: XCTestCase {
     }
 
     func testClientsLeaveRoomForAdministrators() {
-        _ = log.machine.rights.setRules([RightsRule(identity: "client/a", right: .manage, prefix: "a/")], version: 0)
-        log.checksInvariants = false
-        func pause(_ prefix: String, as identity: String) -> Outcome? {
+        @discardableResult func apply(_ operation: Command.Operation, as identity: String) -> Outcome? {
             var header = log.header()
             header.identity = identity
-            return log.apply(Command(header, .pause(PauseRequest(prefix: prefix, duration: nil, by: "x", note: ""))))
+            return log.apply(Command(header, operation))
         }
+        func pause(_ prefix: String, as identity: String) -> Outcome? {
+            apply(.pause(PauseRequest(prefix: prefix, duration: nil, by: "x", note: "")), as: identity)
+        }
+        let rule = RightsRule(identity: "client/a", right: .manage, prefix: "a/")
+        apply(.changeRights(.setRules([rule], replacing: 0)), as: "admin/ana")
         let outcomes = (0...Limits.pausesForClients).map { pause("a/\($0)", as: "client/a") }
         XCTAssertEqual(outcomes.suffix(2), [.pauseChanged(wasPaused: false), .refused(.overloaded)])
         XCTAssertEqual(pause("b/", as: "admin/ana"), .pauseChanged(wasPaused: false))

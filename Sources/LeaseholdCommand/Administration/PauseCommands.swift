@@ -27,6 +27,7 @@ extension Subcommand {
         synonyms: ["freeze", "suspend"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let prefix = arguments.positionals[0]
+        guard !prefix.isEmpty else { throw CommandError(.nameInvalid, "PREFIX is empty; is a variable unset?") }
         let duration = try arguments.duration("for")
         if let duration, !Limits.pauseDuration.contains(duration) {
             throw CommandError(.usage, "--for takes from 1s to 366 days; leave it out for a pause without an end")
@@ -100,7 +101,7 @@ extension ClientSession {
         }
     }
 
-    fileprivate mutating func pauses(overlapping prefix: String) throws(CommandError) -> [Pause] {
+    mutating func pauses(overlapping prefix: String) throws(CommandError) -> [Pause] {
         let answer = try perform { (core, now) throws(SubmissionError) in
             try core.list(prefix: prefix, limit: 1, now: now)
         }

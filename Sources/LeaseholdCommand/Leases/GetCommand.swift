@@ -31,8 +31,8 @@ extension Subcommand {
         }
         try arguments.output.write(report.json) { report.table }
         guard !answer.lease.holders.isEmpty else {
-            let paused = answer.pauses.endingLast.map { "nobody holds \(answer.lease.name), and \($0.summary)" }
-            throw CommandError(.notFound, paused ?? answer.lease.vacancyMessage)
+            let paused = "nobody holds \(answer.lease.name), and it is paused"
+            throw CommandError(.notFound, answer.pauses.isEmpty ? answer.lease.vacancyMessage : paused)
         }
         return 0
     }

@@ -89,7 +89,11 @@ extension LeaseReport {
     /// The lease's rows in a list, one per holder and lock-delay. A lease that has only waiters gets one row.
     package var rows: [[String]] {
         let version = lease.recordVersion > 0 ? "\(lease.recordVersion)" : "-"
-        var rows = lease.holders.map(Self.cells)
+        var rows = lease.holders.map { holder in
+            var cells = Self.cells(of: holder)
+            if let revocation = holder.details?.revocation { cells[0] += " (revoked by \(revocation.by))" }
+            return cells
+        }
         for delay in lease.lockDelays {
             let remaining = formatRemaining(delay.remaining)
             rows.append(["(lock-delay of \(delay.label))", "\(delay.token)", "\(delay.claimID)", "", "", remaining, ""])

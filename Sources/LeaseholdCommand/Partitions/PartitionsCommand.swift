@@ -33,7 +33,10 @@ extension Subcommand {
         guard !report.group.partitions.isEmpty else {
             throw CommandError(.notFound, "\(name) has no workers; start one with leasehold run --partitions")
         }
-        try arguments.output.write(report.json) { report.table }
+        // A pause explains why partitions have no owner. The group is also worth showing if that read fails.
+        try arguments.output.write(report.json) {
+            report.table + ((try? session.pauses(overlapping: name + "/")) ?? []).notice
+        }
         return 0
     }
 }

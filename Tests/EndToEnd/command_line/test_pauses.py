@@ -175,6 +175,7 @@ def test_partitions_move_only_after_the_pause(line, prefix):
     wait_for(lambda: owners() == ["first", "first"], 30, "the first worker's partitions", interval=0.1)
     pause(line, prefix)
     assert "upgrade" in join("second").stderr.readline()
+    assert "upgrade" in line.table("partitions", group)
     # These pauses leave out the registrations, so the second worker joins the group.
     for number in (0, 1):
         pause(line, f"{group}/{number}")
@@ -235,3 +236,9 @@ def test_reason_with_a_cut_character_does_not_fail_the_release(line, prefix):
     claim = line.value(None, "acquire", prefix, "--ttl", "1h")["claim"]
     line.table("release", prefix, "--claim", claim, "--reason", "gr\udcc3")
     assert line.value(None, "history", prefix)[0]["failure_reason"] == "gr\ufffd"
+
+
+def test_list_marks_a_holder_that_is_being_revoked(line, prefix):
+    line.table("acquire", f"{prefix}a", "--ttl", "1h", "--holder", "web-1")
+    line.table("revoke", f"{prefix}a", "--by", "ana")
+    assert "web-1 (revoked by ana)" in line.table("list", prefix)

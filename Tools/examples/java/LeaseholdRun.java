@@ -36,10 +36,11 @@ public final class LeaseholdRun {
     /**
      * The command that stands in for the work. It writes one line for the grant, and one if it is told to stop. It
      * exits, and so ends the lease, only when its input ends: after the work has returned, or when the JVM has died.
-     * After a stop it ignores further signals, because they would end its wait while the work still runs.
+     * After a stop it ignores further signals, because they would end its wait while the work still runs. It then
+     * exits like a shell after SIGTERM, so that the shutdown of a leader does not count as a failure.
      */
     private static final String STAND_IN = """
-        trap 'trap "" TERM INT HUP QUIT; echo stop; read -r result; exit 1' TERM INT HUP QUIT
+        trap 'trap "" TERM INT HUP QUIT; echo stop; read -r result; exit 143' TERM INT HUP QUIT
         printf '%s %s\\n' "$LEASE_TOKEN" "$LEASE_OCCURRENCE"
         read -r result
         test "$result" = succeeded

@@ -68,7 +68,7 @@ struct AdministrationTests {
 
         #expect(!lease.isHeld)
         #expect(try await lease.waitUntilLost().reason == .revoked(by: "test", note: ""))
-        await #expect(throws: LeaseholdError.refused(.ended(.revoked(by: "", note: "")))) {
+        await #expect(throws: LeaseholdError.refused(.ended(.revoked(by: "test", note: "")))) {
             try await cluster.revoke(lease)
         }
         await client.close()

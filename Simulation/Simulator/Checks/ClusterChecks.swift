@@ -37,6 +37,8 @@ final class ClusterChecks {
     /// When a fault last affected a node or a link between nodes, and when the last such fault began.
     private var lastFaultAt: UInt64?
     private var lastNewFaultAt: UInt64 = 0
+    /// When a healthy node last received a snapshot.
+    private var lastCatchUpAt: UInt64?
     /// For how long delays (property 16) and term growth (23) were checked, in nanoseconds. Both need a majority that
     /// has been healthy for a while.
     private(set) var checkedTime: (delays: UInt64, terms: UInt64) = (0, 0)
@@ -296,6 +298,7 @@ final class ClusterChecks {
     private func sampleHealth(_ world: World) {
         let clusterHealth = world.clusterHealth
         if !clusterHealth.isFlawless { lastFaultAt = world.now }
+        if clusterHealth.isHealthyNodeCatchingUp { lastCatchUpAt = world.now }
         health.sample(
             at: world.now, healthyNodes: clusterHealth.healthyNodes, reachableNodes: clusterHealth.reachableNodes,
             voterGroups: clusterHealth.voterGroups)
@@ -320,6 +323,11 @@ final class ClusterChecks {
         guard let began = healthyPeriodStart else { return }
         var bounds = ClaimLedger.DelayBounds(world.plan, snapshotBytes: snapshots.largestByteCount)
         bounds.commitAllowance += began.uncountedTime
+        // A slow transfer starts again with each new snapshot. So a member of the majority may still need one long after
+        // the period has begun, if other nodes have committed the entries until then.
+        if let lastCatchUpAt, !clusterHealth.isFlawless, world.now < lastCatchUpAt + bounds.electionAllowance {
+            bounds.commitAllowance += UInt64(catchUpTime.rawValue)
+        }
         if claims.activeClaimCount > 0, world.now >= began.observedAt + bounds.electionAllowance {
             checkedTime.delays += passed
         }

@@ -16,6 +16,8 @@ struct ClusterHealth {
     var voterGroups: [Int] = []
     /// The highest term of any node.
     var newestTerm = Term.zero
+    /// Whether the leader sends a snapshot to a healthy node.
+    var isHealthyNodeCatchingUp = false
 
     /// Whether all voters are healthy and reach each other.
     var isFlawless: Bool {
@@ -61,6 +63,10 @@ extension World {
         for node in nodes
         where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == health.newestTerm }) == true {
             if !node.isOutsideCluster { health.leader = node.processIndex }
+        }
+        if let peers = health.leader.flatMap({ nodes[$0].running?.inPlace { $0.raft.peers } }) {
+            let receivers = peers.filter(\.isReceivingSnapshot).compactMap { node($0.id)?.processIndex }
+            health.isHealthyNodeCatchingUp = receivers.contains { health.healthyNodes & 1 << $0 != 0 }
         }
         // The manual promises no times while the leader's clock is wrong. Property 28 limits how long that lasts.
         if let leader = health.leader, nodes[leader].clock.hasFaultRate { health.healthyNodes = 0 }

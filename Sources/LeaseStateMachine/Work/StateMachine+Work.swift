@@ -72,7 +72,7 @@ extension StateMachine {
     /// - Complexity: O(due claims), bounded by `limit`.
     package func estimatedDueWork(at time: LogTime, limit: Int) -> (total: Int, perEntry: Int) {
         let endsPause = hasTimedPauses && claimStore.pauseStore.nextEnd <= time
-        var (total, count) = endsPause ? (pauseChangeWork(pending: PendingGrowth()), 1) : (0, 0)
+        var (total, count) = endsPause ? grantsAfterPause(at: time, limit: limit) : (0, 0)
         claimStore.dueHeap.visit(through: time.rawValue) { slot in
             // A renewal may have left the key outdated, whether the claim has expired since or not.
             total += Work.reorder
@@ -88,9 +88,26 @@ extension StateMachine {
         }
         let maxCount = Int(clamping: settings.expirationsPerEntry)
         // Counting may have stopped before as many as one entry records.
-        let perEntry = count == 0 || total < limit && count <= maxCount ? total : total / count * maxCount
+        var perEntry = count == 0 || total < limit && count <= maxCount ? total : total / count * maxCount
+        if endsPause {
+            let work = pauseChangeWork(pending: PendingGrowth())
+            (total, perEntry) = (total + work, perEntry + work)
+        }
         let isCounting = quotaStore.quotas.contains { $0.countedThrough != nil }
         return isCounting ? (max(total, limit), perEntry + maxCount * Work.reorder) : (total, perEntry)
+    }
+
+    /// The work and the number of the grants that may become due when a pause ends, up to about `limit`.
+    private func grantsAfterPause(at time: LogTime, limit: Int) -> (total: Int, count: Int) {
+        var (total, count) = (0, 0)
+        for queue in claimStore.queues.allSlots {
+            let waiters = claimStore.queues[queue].waiters
+            guard waiters.count > 0, claimStore.isPaused(claimStore.claims[waiters.first].lease) else { continue }
+            total += Int(waiters.count) * (Work.reorder + work(ofEnding: waiters.first, at: time, PendingGrowth()))
+            count += Int(waiters.count)
+            if total >= limit { break }
+        }
+        return (total, count)
     }
 
     // MARK: Commands

@@ -106,6 +106,7 @@ final class MembershipTests: XCTestCase {
         XCTAssertEqual((joining.replica?.counters.snapshotsInstalled ?? 0), 1)
         ask(MembershipChangeRequest(promote: [NodeID(4)]), client, world)
         XCTAssertTrue(world.run(for: .seconds(10)) { joining.replica?.raft.membershipRole == .voter })
+        XCTAssertTrue(world.run(for: .seconds(10)) { world.leader?.replica?.raft.membershipChangeInProgress == nil })
 
         // The other nodes still answer the removed leader, so it transfers leadership immediately.
         let leader = try XCTUnwrap(world.leader)

@@ -59,9 +59,7 @@ extension SimulatedClient {
             let renewals = core?.renewedClaims[range] ?? []
             holdings = renewals.map { validityEnd($0.heldUntil, world, now) }
             written = .done(.renewed(renewals.map(\.status)))
-        // A history has the outcome of the log entry, without the note that a node adds.
-        case .done(.outcome(.refused(.ended(let reason, _)))): written = .done(.outcome(.refused(.ended(reason))))
-        case .done(.outcome(let outcome)): written = .done(.outcome(outcome))
+        case .done(.outcome(let outcome)): written = .done(.outcome(outcome.ofEntry))
         case .done(.lease(let answer)): written = .done(.lease(answer))
         case .done(.page(let answer)): written = .done(.page(answer))
         case .done(.token), .done(.history), .done(.queue), .done(.status), .done(.settings), .done(.rights),
@@ -103,4 +101,9 @@ extension ClientCore {
     ) throws(SubmissionError) -> RequestHandle? {
         try makeRequest(&self)
     }
+}
+
+extension Outcome {
+    /// The outcome of the log entry, without the note that a node adds to its response.
+    var ofEntry: Outcome { if case .refused(.ended(let reason, _)) = self { .refused(.ended(reason)) } else { self } }
 }

@@ -125,7 +125,7 @@ extension SimulatedClient {
         case (.createSession(let name), .acquired(let acquired)):
             records.session = ClaimReference(id: acquired.claim, name: name)
         case (.write(let name, let request), .outcome(let outcome)):
-            if let request { observe(.written(request, outcome), since: invokedAt, world) }
+            if let request { observe(.written(request, outcome.ofEntry), since: invokedAt, world) }
             if case .refused(.versionMismatch(let current)) = outcome { records.versions[name] = current }
             guard case .recordWritten(let version, let claim, _) = outcome else { return }
             records.versions[name] = version

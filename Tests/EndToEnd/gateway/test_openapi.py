@@ -170,6 +170,7 @@ def use_claims(call):
     call("release", **holder)
     call("revoke", **waiter, note="why", grace_ms=1000)
     call("renew", 410, **waiter)
+    call("getLease", name="a")
     call("revoke", **waiter, now=True)
     call("cancel", name="a", request="00000000000000ff-1")
     call("getHistory", name="a")
@@ -193,6 +194,7 @@ def use_records(call):
 def use_jobs(call):
     for succeeded in (False, True):
         run = call("acquire", name="job", ttl="10m", occurrence="Q4", period="1d")
+        call("listJobs")
         call("release", **reference(run), succeeded=succeeded)
         call("acquire", 409, name="job", occurrence="Q4", max_attempts=1)
         call("listJobs")
@@ -218,7 +220,10 @@ def test_every_operation_responds_exactly_as_described(stage):
     call = CheckedClient(leader.http_address)
     for use in (use_groups, use_claims, use_records, use_jobs):
         use(call)
-    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "jobs", "1")
+    line = CommandLine(stage.binary, cluster.endpoints)
+    line.value(None, "pause", "stopped/", "--for", "1h")
+    call("acquire", 409, name="stopped/a")
+    line.value(None, "settings", "set", "jobs", "1")
     call("acquire", name="first-job", occurrence="1")
     call("acquire", 429, name="second-job", occurrence="1")
     for operation in ("getCluster", "getStatus", "getDescription", "getLiveness", "getReadiness", "getMetrics", "getPage"):

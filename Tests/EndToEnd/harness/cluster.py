@@ -14,6 +14,8 @@ from harness.timing import boot_time, wait_for
 
 #: The format of a node's log lines: time, level, event, message.
 LOG_LINE = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z (debug|info|notice|warning|error) \w+( .*)?$")
+#: The same with `-o json`.
+JSON_LOG_LINE = re.compile(r'^\{"time": "[^"]+Z", "level": "\w+", "event": "\w+", "message": ".*\}$')
 #: The format of the last line of a command that fails.
 FAILURE_LINE = re.compile(r'^leasehold: .* \(\w+\)$|^\{"error": "\w+", "class": "\w+", "message": ".*\}$')
 
@@ -283,9 +285,8 @@ class Cluster:
             with open(node.log, encoding="utf-8", errors="replace") as log:
                 for line in log.read().splitlines():
                     # strace shares the standard error of its process.
-                    assert LOG_LINE.match(line) or FAILURE_LINE.match(line) or line.startswith("strace: "), (
-                        f"node {node.id} wrote an invalid log line: {line[:300]!r}"
-                    )
+                    is_valid = any(pattern.match(line) for pattern in (LOG_LINE, JSON_LOG_LINE, FAILURE_LINE))
+                    assert is_valid or line.startswith("strace: "), f"node {node.id} wrote an invalid log line: {line[:300]!r}"
 
     def close_clients(self):
         for client in self._clients:

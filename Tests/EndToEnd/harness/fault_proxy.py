@@ -32,7 +32,8 @@ class Request:
         if self.data.startswith(b"POST "):
             return self.data.split()[1].partition(b"?")[0].removesuffix(b"-batch").endswith(f"/{name}".encode())
         # The operation follows the correlation ID and the timeout. A command begins with its format and its kind.
-        return self.data[wire.HEADER_BYTES + 12 :].startswith(bytes([wire.COMMAND, 1, wire.COMMAND_KINDS[name]]))
+        starts = tuple(bytes([wire.COMMAND, version, wire.COMMAND_KINDS[name]]) for version in (1, 2))
+        return self.data[wire.HEADER_BYTES + 12 :].startswith(starts)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -42,6 +42,7 @@ job forget job
 partitions group
 service register api --ttl 10m --value x &
 service members api --stale
+acquire stopped/a --ttl 10m
 pause stopped/ --for 1h --note maintenance
 get stopped/a
 resume stopped/

@@ -341,7 +341,7 @@ def test_holder_that_loses_its_right_keeps_the_lease_but_cannot_renew_it(stage, 
     losses = admin.failure(69, "force_required", "rule", "set", path, keys=["holder_count", "holders"])["holders"]
     assert {"name": "jobs/lost", "claim": claim, "identity": "client/worker"} in losses, f"no warning of a loss: {losses}"
     set_rules(stage, admin, WITHOUT_WORKER, "--force")
-    worker.failure(79, "lost", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
+    worker.failure(79, "lost", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms", "by", "note"])
     assert admin.value(None, "get", "jobs/lost")["holders"][0]["claim"] == claim, "holder before its deadline"
     released = worker.value(None, "release", "jobs/lost", "--claim", claim)["released"]
     assert released is True, "release without a right"

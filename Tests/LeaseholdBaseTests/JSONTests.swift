@@ -42,6 +42,25 @@ final class JSONTests: XCTestCase {
         }
     }
 
+    func testWrittenValueHasTheTextOfItsTree() {
+        let written = JSON.written { json in
+            json.object { json in
+                json.key("empty")
+                json.object { _ in }
+                json.key("claims")
+                json.array([7, UInt64.max]) { id, json in json.value(.claim(ClaimID(id))) }
+                json.member("tree", .object([("a", .array([]))]))
+                json.member("token", .decimalString(0))
+            }
+        }
+        let text = #"{"empty": {}, "claims": ["c7", "c18446744073709551615"], "tree": {"a": []}, "token": "0"}"#
+        XCTAssertEqual(JSON.array([written, written]).text, "[\(text), \(text)]")
+        var compact = "kept"
+        written.write(to: &compact, isCompact: true)
+        XCTAssertEqual(compact, "kept" + text.replacingEach(" ", with: ""))
+        XCTAssertEqual(JSON.claim(ClaimID(7)).stringValue, "c7")
+    }
+
     func testWhiteSpaceIsIgnored() throws {
         XCTAssertEqual(try JSON(parsing: Array(" {\t\"a\" :\r\n[ 1 ,2 ] } ".utf8)[...]).text, #"{"a": [1, 2]}"#)
     }

@@ -40,7 +40,7 @@ extension FencingToken {
 }
 
 extension JSON {
-    package static func claim(_ id: ClaimID) -> JSON { .string(id.description) }
+    package static func claim(_ id: ClaimID) -> JSON { .digits(id.rawValue, prefix: UInt8(ascii: "c")) }
 }
 
 /// Reads all remaining bytes as decimal digits, without a leading zero.

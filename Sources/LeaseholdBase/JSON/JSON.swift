@@ -10,11 +10,16 @@ package enum JSON: Sendable {
     /// A number with three decimal places, in thousandths. The parser does not produce it.
     case thousandths(Int64)
     case string(String)
+    /// A string of a decimal number, perhaps after a letter. It needs no allocation. The parser does not produce it.
+    case digits(UInt64, prefix: UInt8? = nil)
     case array([JSON])
     case object([Member])
+    /// A value that writes itself, so that a long list needs no tree. The parser does not produce it, and it has no members
+    /// to look up.
+    case written(@Sendable (inout JSONWriter) -> Void)
 
     /// A 64-bit number as a string, because many JSON readers lose digits of large numbers.
-    package static func decimalString(_ value: UInt64) -> JSON { .string(String(value)) }
+    package static func decimalString(_ value: UInt64) -> JSON { .digits(value) }
 
     /// An integer, clamped to the range of `Int64`, which most JSON readers support.
     @specialized(where Value == Int) @specialized(where Value == Int64) @specialized(where Value == UInt64)
@@ -43,46 +48,9 @@ package enum JSON: Sendable {
 
     /// Appends the JSON text on one line, in UTF-8.
     package func write(to bytes: inout [UInt8], isCompact: Bool = false) {
-        func append(separator: Unicode.Scalar) {
-            bytes.append(UInt8(ascii: separator))
-            if !isCompact { bytes.append(UInt8(ascii: " ")) }
-        }
-        switch self {
-        case .null: bytes.append(text: "null")
-        case .bool(let value): bytes.append(text: value ? "true" : "false")
-        case .integer(let value):
-            if let value = UInt64(exactly: value) {
-                bytes.append(decimal: value)
-            } else {
-                bytes.append(text: String(value))
-            }
-        case .thousandths(let value): bytes.append(text: Self.decimal(value))
-        case .string(let value): bytes.append(jsonString: value)
-        case .array(let values):
-            bytes.append(UInt8(ascii: "["))
-            for (index, value) in values.enumerated() {
-                if index > 0 { append(separator: ",") }
-                value.write(to: &bytes, isCompact: isCompact)
-            }
-            bytes.append(UInt8(ascii: "]"))
-        case .object(let members):
-            bytes.append(UInt8(ascii: "{"))
-            for (index, member) in members.enumerated() {
-                if index > 0 { append(separator: ",") }
-                bytes.append(jsonString: member.key)
-                append(separator: ":")
-                member.value.write(to: &bytes, isCompact: isCompact)
-            }
-            bytes.append(UInt8(ascii: "}"))
-        }
-    }
-
-    /// Formats thousandths with at least one decimal place: `1.5` for 1500.
-    private static func decimal(_ thousandths: Int64) -> String {
-        let magnitude = thousandths.magnitude
-        var decimals = String(magnitude % 1000 + 1000).utf8.dropFirst()
-        while decimals.count > 1, decimals.last == UInt8(ascii: "0") { decimals = decimals.dropLast() }
-        return (thousandths < 0 ? "-" : "") + "\(magnitude / 1000)." + String(decoding: decimals, as: UTF8.self)
+        var writer = JSONWriter(appendingTo: exchange(&bytes, with: []), isCompact: isCompact)
+        writer.value(self)
+        swap(&bytes, &writer.bytes)
     }
 }
 
@@ -96,7 +64,13 @@ extension JSON {
     }
 
     /// The text of a string. Nil for other values.
-    package var stringValue: String? { if case .string(let text) = self { text } else { nil } }
+    package var stringValue: String? {
+        switch self {
+        case .string(let text): text
+        case .digits(let value, let prefix): (prefix.map { String(Unicode.Scalar($0)) } ?? "") + String(value)
+        default: nil
+        }
+    }
 
     /// An object with the members that have a value.
     package static func object(omittingNil members: [(key: String, value: JSON?)]) -> JSON {

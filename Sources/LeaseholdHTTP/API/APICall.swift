@@ -145,9 +145,9 @@ struct APICall: HTTPCall {
             let members = LeaseReport(found.lease, found.metadata, stale: stale).memberJSON
             return HTTPResponse(.object([("members", members), ("next", next(after: found.lease))]))
         case (.leases(_, _, _, let stale), .page(let page)):
-            let leases = page.page.leases.map { LeaseReport($0, page.metadata, stale: stale, pauses: page.pauses).json }
+            let leases = LeaseReport.json(of: page, stale: stale)
             let last = page.page.hasMore ? page.page.leases.last?.name : nil
-            return HTTPResponse(.object([("leases", .array(leases)), ("next", .nullable(last.map(JSON.string)))]))
+            return HTTPResponse(.object([("leases", leases), ("next", .nullable(last.map(JSON.string)))]))
         case (.jobs, .jobs(let found)):
             let last = found.page.hasMore ? found.page.jobs.last?.name : nil
             return HTTPResponse(
@@ -187,8 +187,12 @@ struct APICall: HTTPCall {
         var report = LeaseReport(found.lease, found.metadata, stale: stale, pauses: found.pauses)
         report.lastSuccess = .some(found.completion)
         report.queue = queue
-        guard case .object(let members) = report.json else { return .null }
-        return .object(members + [("next", next(after: found.lease))])
+        return .written { [report, next = next(after: found.lease)] json in
+            json.object { json in
+                report.writeMembers(to: &json)
+                json.member("next", next)
+            }
+        }
     }
 
     /// The claim after which the next page of holders begins, or null.

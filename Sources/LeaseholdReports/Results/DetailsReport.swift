@@ -15,14 +15,13 @@ extension EndNote? {
 }
 
 extension HolderDetails? {
-    /// The keys that tell since when and for what a holder has a lease. They are null if an older node has answered.
-    var members: [JSON.Member] {
+    /// Writes since when and for what a holder has a lease. The values are null if an older node has answered.
+    func writeMembers(to json: inout JSONWriter) {
+        json.member("identity", .text(self?.identity ?? ""))
+        json.member("occurrence", .text(self?.occurrence ?? ""))
+        json.member("granted_at_ms", .nullable(map { .time($0.grantedAt) }))
+        json.member("duration_ms", .nullable(map { .number($0.duration.milliseconds) }))
         let revocation = self?.revocation
-        return [
-            ("identity", .text(self?.identity ?? "")), ("occurrence", .text(self?.occurrence ?? "")),
-            ("granted_at_ms", .nullable(map { .time($0.grantedAt) })),
-            ("duration_ms", .nullable(map { .number($0.duration.milliseconds) })),
-            ("revocation", revocation == nil ? .null : .object(revocation.authorMembers)),
-        ]
+        json.member("revocation", revocation == nil ? .null : .object(revocation.authorMembers))
     }
 }

@@ -19,11 +19,15 @@ extension JobView {
 
 extension RunningJob {
     fileprivate var json: JSON {
-        let claim: [JSON.Member] = [
-            ("holder", .string(holder)), ("token", .decimalString(token.rawValue)), ("claim", .claim(claimID)),
-            ("forced", .bool(isForced)),
-        ]
-        return .object(claim + Optional(details).members)
+        .written { json in
+            json.object { json in
+                json.member("holder", .string(holder))
+                json.member("token", .decimalString(token.rawValue))
+                json.member("claim", .claim(claimID))
+                json.member("forced", .bool(isForced))
+                Optional(details).writeMembers(to: &json)
+            }
+        }
     }
 }
 

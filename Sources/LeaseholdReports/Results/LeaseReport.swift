@@ -24,50 +24,36 @@ package struct LeaseReport: Hashable, Sendable {
         staleness = stale ? metadata.staleness : nil
     }
 
-    package var json: JSON {
-        var members: [JSON.Member] = [
-            ("name", .string(lease.name)), ("capacity", .capacity(lease.capacity)),
-            ("holders", .array(lease.holders.map { Self.json($0, isComplete: true) })),
-            ("lock_delays", .array(lease.lockDelays.map(\.json))), ("waiter_count", .number(lease.waiterCount)),
-            ("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null),
-            ("pauses", pauses.json), ("index", .number(index.rawValue)),
-        ]
-        if let lastSuccess { members.append(("last_success", .nullable(lastSuccess.map { .object($0.members) }))) }
-        if let staleness { members.append(("staleness_ms", .number(staleness.milliseconds))) }
-        if let queue {
-            let waiters = queue.map { waiter in
-                JSON.object([
-                    ("claim", .claim(waiter.claimID)), ("holder", .string(waiter.label)),
-                    ("capacity", .capacity(waiter.capacity)),
-                    ("remaining_ms", .number(waiter.remaining.milliseconds)),
-                    ("waited_ms", .nullable(waiter.waited.map { .number($0.milliseconds) })),
-                ])
+    package var json: JSON { .written { json in json.object(writeMembers) } }
+
+    /// The leases of a page, as an array.
+    package static func json(of page: LeasePageResponse, stale: Bool) -> JSON {
+        .written { json in
+            json.array(page.page.leases) { lease, json in
+                json.object(LeaseReport(lease, page.metadata, stale: stale, pauses: page.pauses).writeMembers)
             }
-            members.append(("queue", .array(waiters)))
         }
-        return .object(members)
     }
 
-    /// The holders alone, as the members of a service.
-    package var memberJSON: JSON { .array(lease.holders.map { Self.json($0, age: staleness) }) }
+    /// The holders alone, as the members of a service. They have neither a capacity nor details.
+    package var memberJSON: JSON {
+        .array(lease.holders.map { holder in .written { [staleness] in holder.write(to: &$0, age: staleness) } })
+    }
 
-    /// A holder in JSON.
-    /// - Parameter isComplete: Whether to add its capacity and its details. The members of a service have neither.
-    package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil, isComplete: Bool = false) -> JSON {
-        // A response can have thousands of holders, so the array is allocated once.
-        var members: [JSON.Member] = []
-        members.reserveCapacity(isComplete ? 12 : 7)
-        members.append(("claim", .claim(holder.claimID)))
-        members.append(("token", .decimalString(holder.token.rawValue)))
-        members.append(("holder", .string(holder.label)))
-        if isComplete { members.append(("capacity", .capacity(holder.capacity))) }
-        let value = holder.value.isEmpty ? .null : text(holder.value).map(JSON.string)
-        members.append(("value", .nullable(value)))
-        members.append(("remaining_ms", .number(max(0, holder.remaining.milliseconds))))
-        if isComplete { members += holder.details.members }
-        if let age { members.append(("staleness_ms", .number(age.milliseconds))) }
-        if value == nil { members.append(("value_base64", .string(base64(holder.value)))) }
-        return .object(members)
+    package func writeMembers(to json: inout JSONWriter) {
+        json.member("name", .string(lease.name))
+        json.member("capacity", .capacity(lease.capacity))
+        json.key("holders")
+        json.array(lease.holders) { holder, json in holder.write(to: &json, isComplete: true) }
+        json.key("lock_delays")
+        json.array(lease.lockDelays) { delay, json in json.value(delay.json) }
+        json.member("waiter_count", .number(lease.waiterCount))
+        json.member("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null)
+        json.member("pauses", pauses.json)
+        json.member("index", .number(index.rawValue))
+        if let lastSuccess { json.member("last_success", .nullable(lastSuccess.map { .object($0.members) })) }
+        if let staleness { json.member("staleness_ms", .number(staleness.milliseconds)) }
+        if let queue { json.member("queue", .array(queue.map(\.json))) }
     }
 
     /// A capacity as text.
@@ -77,6 +63,34 @@ package struct LeaseReport: Hashable, Sendable {
 
     /// A value as text. Nil if it is not UTF-8.
     package static func text(_ value: [UInt8]) -> String? { unsafe String(validating: value.span.bytes) }
+}
+
+extension LeaseView.Holder {
+    /// - Parameter isComplete: Whether to add the capacity and the details.
+    fileprivate func write(to json: inout JSONWriter, age: Nanoseconds? = nil, isComplete: Bool = false) {
+        json.object { json in
+            json.member("claim", .claim(claimID))
+            json.member("token", .decimalString(token.rawValue))
+            json.member("holder", .string(label))
+            if isComplete { json.member("capacity", .capacity(capacity)) }
+            let text = value.isEmpty ? .null : LeaseReport.text(value).map(JSON.string)
+            json.member("value", .nullable(text))
+            json.member("remaining_ms", .number(max(0, remaining.milliseconds)))
+            if isComplete { details.writeMembers(to: &json) }
+            if let age { json.member("staleness_ms", .number(age.milliseconds)) }
+            if text == nil { json.member("value_base64", .string(base64(value))) }
+        }
+    }
+}
+
+extension QueueView.Waiter {
+    fileprivate var json: JSON {
+        .object([
+            ("claim", .claim(claimID)), ("holder", .string(label)), ("capacity", .capacity(capacity)),
+            ("remaining_ms", .number(remaining.milliseconds)),
+            ("waited_ms", .nullable(waited.map { .number($0.milliseconds) })),
+        ])
+    }
 }
 
 extension LeaseView.LockDelay {

@@ -12,6 +12,7 @@ extension Unicode.Scalar {
 /// Escapes the controls in a text for terminals and log lines, as in `\x1b` and `\u202e`. Names and values of clients can
 /// contain them.
 package func printable(_ text: String) -> String {
+    if text.isPrintableASCII { return text }
     var safe = ""
     for scalar in text.unicodeScalars {
         if !scalar.isDisplayControl {
@@ -94,5 +95,7 @@ extension RawSpan {
 
 extension String {
     /// The number of columns in a terminal, if each character takes one. Characters are counted without normalization.
-    package var displayWidth: Int { count }
+    package var displayWidth: Int { isPrintableASCII ? utf8.count : count }
+
+    fileprivate var isPrintableASCII: Bool { withBytes { $0.allSatisfy { (0x20..<0x7F).contains($0) } } }
 }

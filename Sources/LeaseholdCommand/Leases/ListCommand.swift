@@ -57,7 +57,7 @@ extension ClientSession {
 /// Writes a list of leases one by one, so that a million leases need no tree in memory.
 package struct LeaseListWriter: Sendable {
     private let format: OutputFormat
-    private var lines = ""
+    private var lines: [UInt8] = []
     private var table = Table(LeaseReport.listColumns)
     private var count = 0
     /// The pauses that follow the table.
@@ -70,8 +70,12 @@ package struct LeaseListWriter: Sendable {
     package mutating func append(_ report: LeaseReport) {
         switch format {
         case .table: for row in report.rows { table.append(row) }
-        case .json: lines += (count == 0 ? "" : ", ") + report.json.text
-        case .jsonl: lines += report.json.text + "\n"
+        case .json:
+            if count > 0 { lines.append(text: ", ") }
+            report.json.write(to: &lines)
+        case .jsonl:
+            report.json.write(to: &lines)
+            lines.append(text: "\n")
         }
         count += 1
     }
@@ -80,8 +84,8 @@ package struct LeaseListWriter: Sendable {
     package var text: String {
         switch format {
         case .table: (table.isEmpty ? "no lease is held\n" : table.text) + pauses.notice
-        case .json: "[" + lines + "]\n"
-        case .jsonl: lines
+        case .json: "[" + String(decoding: lines, as: UTF8.self) + "]\n"
+        case .jsonl: String(decoding: lines, as: UTF8.self)
         }
     }
 }

@@ -14,40 +14,43 @@ package struct Table: Sendable {
     }
 
     private let columns: [Column]
-    private var rows: [[String]] = []
+    /// The headings, and then the rows. A table can have a million rows, so they share one array.
+    private var cells: [String]
+    private var widths: [Int]
     /// Whether the table has no rows.
-    package var isEmpty: Bool { rows.isEmpty }
+    package var isEmpty: Bool { cells.count == columns.count }
 
     /// Creates a table without rows.
-    package init(_ columns: [Column]) { self.columns = columns }
+    package init(_ columns: [Column]) {
+        self.columns = columns
+        cells = columns.map { $0.heading.uppercased() }
+        widths = cells.map(\.displayWidth)
+    }
 
     /// Appends a row with one cell per column.
-    package mutating func append(_ cells: [String]) {
-        precondition(cells.count == columns.count, "a row has a cell for each column")
-        rows.append(cells.map { $0.isEmpty ? "-" : printable($0) })
+    package mutating func append(_ row: [String]) {
+        precondition(row.count == columns.count, "a row has a cell for each column")
+        for column in row.indices {
+            let cell = row[column].isEmpty ? "-" : printable(row[column])
+            widths[column] = max(widths[column], cell.displayWidth)
+            cells.append(cell)
+        }
     }
 
     /// The formatted table.
     package var text: String {
-        let headings = columns.map { $0.heading.uppercased() }
-        let widths = columns.indices.map { column in
-            ([headings] + rows).reduce(0) { max($0, $1[column].displayWidth) }
+        var text: [UInt8] = []
+        func pad(_ count: Int) {
+            text.append(addingCapacity: count) { $0.append(repeating: UInt8(ascii: " "), count: count) }
         }
-        return ([headings] + rows).map { line($0, widths) + "\n" }.joined()
-    }
-
-    private func line(_ cells: [String], _ widths: [Int]) -> String {
-        var text = ""
-        for (column, cell) in cells.enumerated() {
-            let padding = String(repeating: " ", count: widths[column] - cell.displayWidth)
-            if column > 0 { text += "  " }
-            if columns[column].isNumber {
-                text += padding + cell
-            } else {
-                text += cell + (column == cells.count - 1 ? "" : padding)
-            }
+        for index in cells.indices {
+            let column = index % columns.count
+            let (padding, isLast) = (widths[column] - cells[index].displayWidth, column == columns.count - 1)
+            if columns[column].isNumber { pad(padding) }
+            text.append(text: cells[index])
+            if isLast { text.append(UInt8(ascii: "\n")) } else { pad(columns[column].isNumber ? 2 : 2 + padding) }
         }
-        return text
+        return String(decoding: text, as: UTF8.self)
     }
 }
 

@@ -59,6 +59,11 @@ package struct ProcessTable: Hashable, Sendable {
         return current()
     }
 
+    /// The children of this process.
+    package static func ownChildren() -> Set<Int32> {
+        Set(ownTree().entries.filter { $0.parent == CurrentProcess.id }.map(\.id))
+    }
+
     private static func read(isOwnTree: Bool) -> ProcessTable {
         let list = UnsafeMutablePointer<leasehold_process>.allocate(capacity: maxEntries)
         defer { unsafe list.deallocate() }

@@ -37,11 +37,10 @@ struct PartitionCommands {
 
     /// Makes this process a subreaper.
     init(_ plan: RunOptions) throws(SystemError) {
-        let processes = ProcessTable.current().entries
+        unrelatedChildren = ProcessTable.ownChildren()
         try Descendants.becomeSubreaper()
         plan.warnOfLimitedSupervision()
         self.plan = plan
-        unrelatedChildren = Set(processes.filter { $0.parent == CurrentProcess.id }.map(\.id))
     }
 
     /// When ``start(registration:)`` or ``takeEnded(now:)`` is due without an event.

@@ -155,8 +155,7 @@ struct Runner: ~Copyable {
             }
             plan.warnOfLimitedSupervision()
             try Descendants.becomeSubreaper()
-            unrelatedChildren = Set(
-                ProcessTable.current().entries.filter { $0.parent == CurrentProcess.id }.map(\.id))
+            unrelatedChildren = ProcessTable.ownChildren()
             let leases = grants.map(\.lease)
             return try GuardianProcess(
                 plan, &run, claims: leases.map(\.reference),

@@ -10,6 +10,9 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#ifdef STATX_INO
+#include <sys/sysmacros.h>
+#endif
 #include <unistd.h>
 
 int32_t leasehold_open(const char *path, int32_t flags, uint32_t mode) {
@@ -160,12 +163,37 @@ int32_t leasehold_is_pipe(const char *path) {
     return stat(path, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
 }
 
+// Reads the device and the inode of a path, or of the descriptor if the path is NULL.
+//
+// It must not ask for timestamps. After that question, Linux gives the next write a new time, however soon it comes. So each
+// sync of the journal would also have to write the inode.
+static int identify(int descriptor, const char *path, dev_t *device, ino_t *inode) {
+#ifdef STATX_INO
+    struct statx brief;
+    if (statx(path ? AT_FDCWD : descriptor, path ? path : "", path ? 0 : AT_EMPTY_PATH, STATX_INO, &brief) == 0) {
+        *device = makedev(brief.stx_dev_major, brief.stx_dev_minor);
+        *inode = brief.stx_ino;
+        return 0;
+    }
+    // Neither the kernel nor the system call filter of a container may know this call. Older filters return EPERM.
+    if (errno != ENOSYS && errno != EPERM) return -1;
+#endif
+    struct stat status;
+    if ((path ? stat(path, &status) : fstat(descriptor, &status)) < 0) return -1;
+    *device = status.st_dev;
+    *inode = status.st_ino;
+    return 0;
+}
+
 int32_t leasehold_is_at(int32_t descriptor, const char *path) {
-    struct stat open, found;
+    dev_t open_device, found_device;
+    ino_t open_inode, found_inode;
     // A network file system returns ESTALE for a file that another machine has deleted.
-    if (fstat(descriptor, &open) < 0) return errno == ESTALE ? 0 : -errno;
-    if (stat(path, &found) < 0) return errno == ENOENT || errno == ENOTDIR || errno == ESTALE ? 0 : -errno;
-    return open.st_dev == found.st_dev && open.st_ino == found.st_ino;
+    if (identify(descriptor, NULL, &open_device, &open_inode) < 0) return errno == ESTALE ? 0 : -errno;
+    if (identify(-1, path, &found_device, &found_inode) < 0) {
+        return errno == ENOENT || errno == ENOTDIR || errno == ESTALE ? 0 : -errno;
+    }
+    return open_device == found_device && open_inode == found_inode;
 }
 
 int32_t leasehold_lock(int32_t descriptor) { return (int32_t)checked(flock(descriptor, LOCK_EX | LOCK_NB)); }

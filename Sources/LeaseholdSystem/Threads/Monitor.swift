@@ -26,8 +26,9 @@ package import LeaseholdBase
     package func withLockAndNotify<Result>(_ body: (inout Value) -> Result) -> Result {
         unsafe leasehold_monitor_lock(raw)
         defer {
-            unsafe leasehold_monitor_signal(raw)
+            // In the other order, a woken thread would at once have to wait again, for the lock.
             unsafe leasehold_monitor_unlock(raw)
+            unsafe leasehold_monitor_signal(raw)
         }
         return body(&value)
     }

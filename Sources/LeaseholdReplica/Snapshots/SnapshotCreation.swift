@@ -28,8 +28,9 @@ struct SnapshotCreation: Sendable {
     /// When a snapshot was last requested for a newer entry, or the disk last completed a part of one.
     var progressedAt = MonotonicTime.zero
 
-    /// The delay after which a client asks again for a requested snapshot.
-    static let retryDelay: Nanoseconds = .milliseconds(100)
+    /// The delay after which a client asks again for a requested snapshot. A small one is finished by then. For a large
+    /// one, the client's own backoff grows.
+    static let retryDelay: Nanoseconds = .milliseconds(2)
     /// How long a request counts if it is not repeated.
     private static let requestTimeout: Nanoseconds = .seconds(10)
     /// The average rate at which requested snapshots are written, in bytes per second.

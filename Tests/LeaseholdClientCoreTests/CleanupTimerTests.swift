@@ -22,14 +22,17 @@ final class CleanupTimerTests: XCTestCase {
         XCTAssertEqual(timer.end(ofWaitSince: time(3_000)), time(4_000))
     }
 
-    func testOnlyAnAnsweredCommandExtendsTheWaits() {
+    func testOnlyAnEndedClaimExtendsTheWaits() {
         var timer = CleanupTimer()
         timer.recordTimeout(now: time(0))
         for result in [RequestResult.unknown, .notDone(.abandoned), .done(.claimChanged(nil))] {
             timer.recordResult(result, now: time(50))
         }
         XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(100))
-        timer.recordResult(.done(.outcome(.refused(.claimUnknown))), now: time(50))
+        timer.recordResult(.done(.outcome(.refused(.claimUnknown))), now: time(40))
+        timer.recordResult(.done(.outcome(.updated(claim: ClaimID(1)))), now: time(40))
+        XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(1_000))
+        timer.recordResult(.done(.outcome(.released(claim: ClaimID(1), .released))), now: time(50))
         XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(1_050))
         XCTAssertEqual(timer.end(ofWaitSince: time(900)), time(1_900))
     }

@@ -59,8 +59,8 @@ extension LeaseClient {
     /// Until the client has ended, it still accepts other calls, such as reads, so that work in progress can finish.
     /// After that, every call fails with `.notDone(.stopped)`.
     ///
-    /// If the cluster does not answer, the call returns one second after the last body, and the leases expire. Cancelled
-    /// calls, registrations that end, ``drain()`` and this call share that second.
+    /// The call goes on while releases succeed. If the cluster does not answer, it returns one second after the last body,
+    /// and the leases expire. Cancelled calls, registrations that end, ``drain()`` and this call share that second.
     ///
     /// If the calling task is cancelled, the limit becomes zero. Further calls have no effect. A closed client cannot
     /// be started again.

@@ -75,8 +75,11 @@ struct ClientEngine: ~Copyable {
     /// The registrations that ended when the client drained, and the calls that wait for their releases.
     var drainedRegistrations: [SharedTenure] = []
     var drainCalls: [CheckedContinuation<CallResult, Never>] = []
-    /// When the client ends at the latest, after it was stopped: the caller's limit.
-    private var stopLimit = MonotonicTime.never
+    /// The limit that a caller has given to the stop, and the one that applies without it.
+    private var givenStopLimit = MonotonicTime.never
+    private var defaultStopLimit = MonotonicTime.never
+    /// When the client ends at the latest, after it was stopped. Only a caller's limit ends it while releases succeed.
+    private var stopLimit: MonotonicTime { min(givenStopLimit, max(defaultStopLimit, cleanupTimer.extendedUntil)) }
     /// When a stopped client next checks whether it has anything to wait for; nil before it is stopped.
     var stopDeadline: MonotonicTime?
     /// Whether `close` has returned, and the thread runs only for the leases of overdue bodies.
@@ -305,7 +308,11 @@ struct ClientEngine: ~Copyable {
     private mutating func beginStop(_ deadline: MonotonicTime?, _ now: MonotonicTime) {
         let grace = tenures.all.compactMap { $0.withValidity { validity, _ in validity.grace } }.max() ?? .zero
         let workEnd: MonotonicTime = now + grace + TenureValidity.returnAllowance
-        stopLimit = min(stopLimit, deadline ?? workEnd + Nanoseconds(thread.configuration.requestTimeout))
+        if let deadline {
+            givenStopLimit = min(givenStopLimit, deadline)
+        } else {
+            defaultStopLimit = min(defaultStopLimit, workEnd + Nanoseconds(thread.configuration.requestTimeout))
+        }
         guard stopDeadline == nil else { return }
         endAbandonedWaits()
         beginDrain(now)

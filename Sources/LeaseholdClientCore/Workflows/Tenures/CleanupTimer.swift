@@ -1,3 +1,4 @@
+import LeaseModel
 package import LeaseholdBase
 
 /// Decides how long cleanup waits for the cluster: the release after a cancelled call, a drain, and a stop.
@@ -16,9 +17,9 @@ package struct CleanupTimer: Sendable {
 
     /// Waits that begin before this time are short.
     private var shortUntil = MonotonicTime.zero
-    /// No wait ends before this time. Each answered command moves it forward, because a client with many leases needs
-    /// longer than ``limit`` to release them all.
-    private var extendedUntil = MonotonicTime.zero
+    /// No wait ends before this time. Each release or cancel that ends a claim moves it forward, because a client with many
+    /// leases needs longer than ``limit`` to release them all.
+    package private(set) var extendedUntil = MonotonicTime.zero
 
     package init() {}
 
@@ -33,11 +34,13 @@ package struct CleanupTimer: Sendable {
     /// Records that the cluster has renewed a lease. The cluster answers again, so waits get the full limit again.
     package mutating func recordRenewal() { shortUntil = .zero }
 
-    /// Records the result of a request. An answered command restores the full limit and extends all waits. Reads are
-    /// ignored, because a node without a leader still answers some of them.
+    /// Records the result of a request. An answered command restores the full limit, and one that has ended a claim also
+    /// extends all waits. Reads are ignored, because a node without a leader still answers some of them.
     package mutating func recordResult(_ result: RequestResult, now: MonotonicTime) {
         switch result {
-        case .done(.acquired), .done(.outcome): (shortUntil, extendedUntil) = (.zero, now + Self.limit)
+        case .done(.outcome(.released)), .done(.outcome(.cancelled)), .done(.outcome(.recordWritten(_, _, .ended))):
+            (shortUntil, extendedUntil) = (.zero, now + Self.limit)
+        case .done(.acquired), .done(.outcome): shortUntil = .zero
         case .done, .notDone, .unknown: break
         }
     }

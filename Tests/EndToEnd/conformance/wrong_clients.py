@@ -323,6 +323,18 @@ WRONG_CLIENTS = [
         [(CLEANUPS, "PATIENCE = 1.0", "PATIENCE = 10.0")],
     ),
     WrongClient(
+        "rule12_closes_while_releases_succeed",
+        "rule12_close_goes_on_while_releases_end_claims",
+        "the client has given up",
+        [(CLEANUPS, "self.progress_at = now", "pass")],
+    ),
+    WrongClient(
+        "rule12_takes_refusals_for_progress",
+        "rule12_refused_releases_do_not_extend_close",
+        "close took",
+        [(CLEANUPS, '(result.value.get("released") or result.value.get("cancelled"))', "True")],
+    ),
+    WrongClient(
         "rule13_sorts_by_utf16",
         "rule13_leases_are_acquired_in_the_order_of_their_bytes",
         "the client waits for the higher name without the lower one",

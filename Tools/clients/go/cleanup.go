@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// cleanupGrace is how long a shutdown waits for a release or a cancel. The claim expires without it.
+	// cleanupGrace is how long a shutdown waits for a release or a cancel. The claim expires without it. Close also
+	// waits that long after each one that has ended a claim.
 	cleanupGrace = time.Second
 	// The range of times for which the client retries a release or a cancel in the background.
 	minCleanupTimeout, maxCleanupTimeout = 10 * time.Second, time.Minute
@@ -24,6 +25,8 @@ type cleanup struct {
 	done, settled chan struct{}
 	// isAnswered says that the claim is gone. Read it after done.
 	isAnswered bool
+	// hasEndedClaim says that it was this request that ended the claim. Read it after done.
+	hasEndedClaim bool
 	// reason says why the claim had ended before its release, or is empty. Read it after done.
 	reason string
 	// endedAt is when the result arrived. Read it after done.
@@ -43,13 +46,8 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 		close(u.settled)
 		return u
 	}
-	c.recentCleanups[u] = struct{}{}
-	settle := sync.OnceFunc(func() {
-		close(u.settled)
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.recentCleanups, u)
-	})
+	c.cleanups[u] = struct{}{}
+	settle := sync.OnceFunc(func() { close(u.settled) })
 	timer := time.AfterFunc(cleanupGrace, settle)
 	c.spawn(func() {
 		err := c.send(c.running, r)
@@ -58,11 +56,34 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 		if u.isAnswered = err == nil || endReason(err) != ""; !u.isAnswered {
 			c.log.warn("a claim may stay until its TTL has passed", "name", name, "error", err)
 		}
+		c.forgetCleanup(u)
 		close(u.done)
 		timer.Stop()
 		settle()
 	})
 	return u
+}
+
+func (c *Client) forgetCleanup(u *cleanup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.cleanups, u)
+	if u.hasEndedClaim {
+		c.cleanupProgressAt = time.Now()
+	}
+}
+
+// awaitCleanup gives a cleanup its grace, and then waits for it as long as other cleanups end claims (rule 12).
+func (c *Client) awaitCleanup(u *cleanup) {
+	<-u.settled
+	for {
+		c.mu.Lock()
+		deadline := c.cleanupProgressAt.Add(cleanupGrace)
+		c.mu.Unlock()
+		if !time.Now().Before(deadline) || u.wait(context.Background(), deadline) {
+			return
+		}
+	}
 }
 
 // A workReport is what a release says about the work.
@@ -92,6 +113,7 @@ func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, rep
 	}
 	r.header = reasonHeader(report.failureReason)
 	return c.startCleanup(r, claim.Name, ttl, func(u *cleanup, err error) {
+		u.hasEndedClaim = err == nil && result.Released
 		if u.reason = endReason(err); err == nil && !result.Released {
 			u.reason = result.Reason
 		}
@@ -108,9 +130,20 @@ func (c *Client) cancelAcquire(acquire *request, name string, nonce uint64, ttl 
 	if nonce != 0 {
 		body["nonce"] = fmt.Sprint(nonce)
 	}
-	r := &request{message: post("cancel", body), onlyCluster: acquire.cluster}
-	// If the number were finished earlier, the cluster could forget the acquire before the cancel arrives.
-	return c.startCleanup(r, name, ttl, func(*cleanup, error) { acquire.finishNumber() })
+	type resultJSON struct {
+		Cancelled bool `json:"cancelled"`
+	}
+	var result resultJSON
+	r := &request{
+		message:     post("cancel", body),
+		parse:       decodeInto(&result, func(*resultJSON) bool { return true }),
+		onlyCluster: acquire.cluster,
+	}
+	return c.startCleanup(r, name, ttl, func(u *cleanup, err error) {
+		u.hasEndedClaim = err == nil && result.Cancelled
+		// If the number were finished earlier, the cluster could forget the acquire before the cancel arrives.
+		acquire.finishNumber()
+	})
 }
 
 // wait waits until the cleanup has ended, or has used up its grace. While ctx lasts, it goes on waiting until

@@ -56,8 +56,9 @@ type Client struct {
 	markDrained context.CancelFunc
 	// workCalls counts the calls that run work under leases. Their renewals and releases can outlast Close.
 	workCalls int
-	// recentCleanups has the cleanups that have neither ended nor used up cleanupGrace.
-	recentCleanups map[*cleanup]struct{}
+	// cleanups has the cleanups that have not ended, and cleanupProgressAt is when one has last ended a claim.
+	cleanups          map[*cleanup]struct{}
+	cleanupProgressAt time.Time
 	// running ends after Close, the work and their cleanups, and stops the goroutines in background.
 	running    context.Context
 	stop       context.CancelFunc
@@ -105,7 +106,7 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 		pollSlots:      make(semaphore, maxPolls),
 		firstPollSlots: make(semaphore, maxFirstPolls),
 		waiters:        &waitQueues{byName: map[string][]*queuedClaim{}},
-		recentCleanups: map[*cleanup]struct{}{},
+		cleanups:       map[*cleanup]struct{}{},
 	}
 	c.ids.Store(newRequestIDs())
 	c.open, c.cancelCalls = context.WithCancelCause(context.Background())
@@ -143,7 +144,8 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 func (c *Client) hasLoneEndpoint() bool { return len(c.config.Endpoints) == 1 }
 
 // Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace plus 1 s,
-// or for 10 s without a grace. Then it waits at most 1 s for the releases. Later calls fail with [ErrStopped].
+// or for 10 s without a grace. Then it waits for the releases, until 1 s has passed in which none has ended a claim.
+// Later calls fail with [ErrStopped].
 //
 // If work is overdue, Close returns without it. Its lease is still renewed, and is released when the work returns. The
 // last call that returns then ends the goroutines and connections of the client.
@@ -165,14 +167,14 @@ func (c *Client) Close() error {
 // isFinishedLocked reports whether the client is closed and runs no work. That is final, and no cleanup starts then.
 func (c *Client) isFinishedLocked() bool { return c.drained.Err() != nil && c.workCalls == 0 }
 
-// finishClosing gives the cleanups their grace. Unless work is overdue, it then ends all goroutines and connections.
+// finishClosing waits for the cleanups. Unless work is overdue, it then ends all goroutines and connections.
 func (c *Client) finishClosing() {
 	c.mu.Lock()
 	isFinished := c.isFinishedLocked()
-	cleanups := slices.Collect(maps.Keys(c.recentCleanups))
+	cleanups := slices.Collect(maps.Keys(c.cleanups))
 	c.mu.Unlock()
 	for _, u := range cleanups {
-		<-u.settled
+		c.awaitCleanup(u)
 	}
 	if isFinished {
 		c.stop()

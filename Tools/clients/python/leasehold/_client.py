@@ -39,8 +39,9 @@ class Client(BaseClient):
         """Stops everything that this client does in this process. A signal handler can call this.
 
         Waits and later calls fail with `stopped`. Watches and registrations end, and `stopping` is set for all work.
-        The call waits until the work has returned or is overdue, except for the work of its own thread, and then at
-        most 1 s for the cluster. A lease is renewed until its work returns, even after this call has returned.
+        The call waits until the work has returned or is overdue, except for the work of its own thread, and then for
+        the releases, until 1 s has passed in which none has ended a claim. A lease is renewed until its work returns,
+        even after this call has returned.
         """
         session, command = self._begin_close(None)
         session.clean_up(command)

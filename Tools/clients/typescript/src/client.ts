@@ -305,18 +305,20 @@ export class ClusterClient {
   }
 
   /**
-   * Stops all calls in order, with the code `stopped`. It waits for their work until that is overdue, and then at most
-   * 1 s for the releases. It never rejects. Work must write `void client.close()`, or it would wait for itself.
+   * Stops all calls in order, with the code `stopped`. It waits for their work until that is overdue, and then for the
+   * releases, until 1 s has passed in which none has ended a claim. It never rejects. Work must write
+   * `void client.close()`, or it would wait for itself.
    *
    * The lease of overdue work is still renewed afterwards, and is released when the work settles. Those renewals do not
    * keep the process alive.
    */
   close(): Promise<void> {
     const { clock } = this.#session;
+    // This starts the releases. With thousands of them, it can take longer than the wait for the first answer.
+    this.#stop.abort(new LeaseholdError("stopped", "the client was closed"));
     const cleanupEnd = clock.now() + CLEANUP_WAIT_MS;
     const waitForCalls = () => [...this.#calls].map(([done, graceMs]) => waitFor(clock, done, cleanupEnd + graceMs));
     this.#closed ??= Promise.all(waitForCalls()).then(() => this.#session.close(cleanupEnd));
-    this.#stop.abort(new LeaseholdError("stopped", "the client was closed"));
     return this.#closed;
   }
 

@@ -15,6 +15,8 @@ import { asString, optional, parseBody } from "./wire.js";
 
 /** How long a shutdown waits for its cleanup. With the other steps, it stays below the second of rule 12. */
 export const CLEANUP_WAIT_MS = 800;
+/** How long `close` goes on after a release or a cancel has ended a claim (rule 12). */
+const PROGRESS_WAIT_MS = 1000;
 /** Lets cleanup get past two silent nodes within that time. */
 const CLEANUP_SILENCE_MS = 250;
 const MAX_CLEANUP_MS = 60_000;
@@ -50,6 +52,8 @@ export class Session {
   readonly #cleanups = new Set<Promise<unknown>>();
   /** The runs of work whose leases are not yet released. Their renewals and releases can outlast `close`. */
   readonly #runningWork = new Set<symbol>();
+  /** When a release or a cancel has last ended a claim. */
+  #progressAt = -Infinity;
   #isClosed = false;
   #queuedWarnings = 0;
   #nodeWarnedAt = -Infinity;
@@ -139,9 +143,15 @@ export class Session {
     };
   }
 
-  /** Waits for the remaining cleanup until a time, and closes the connections as soon as no work needs them. */
+  /**
+   * Waits for the remaining cleanup until a time, and beyond it while claims keep ending. Then closes the connections
+   * as soon as no work needs them.
+   */
   async close(until: number): Promise<void> {
-    await waitFor(this.clock, Promise.all(this.#cleanups), until);
+    const deadline = () => Math.max(until, this.#progressAt + PROGRESS_WAIT_MS);
+    while (this.#cleanups.size > 0 && this.clock.now() < deadline()) {
+      await waitFor(this.clock, Promise.all(this.#cleanups), deadline());
+    }
     this.#isClosed = true;
     this.#disconnectIfFinished();
   }
@@ -170,8 +180,9 @@ export class Session {
         cluster,
         deadline: Math.max(earliestDeadline, this.clock.now() + timeoutMs),
         silenceMs: Math.min(CLEANUP_SILENCE_MS, silenceFor(ttlMs)),
-        parse(response) {
+        parse: (response) => {
           const body = parseBody(response);
+          if (body.released === true || body.cancelled === true) this.#progressAt = this.clock.now();
           return (body.released === false ? optional(body.reason, asString) : "released") as LossReason | undefined;
         },
       })

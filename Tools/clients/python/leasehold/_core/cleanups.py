@@ -40,8 +40,17 @@ class Cleanups:
         self.count = 0
         #: When the newest has had its time. So the steps of a shutdown do not each wait for the same request.
         self.awaited_until = -math.inf
+        #: When one has last ended a claim. `close` goes on while they do (rule 12).
+        self.progress_at = -math.inf
+        self._has_unsent = False
         self._requests = requests
         self._effects = effects
+
+    def record_sending(self, now: float) -> None:
+        """Counts the time of new cleanups from here, because creating thousands of them can use it all up."""
+        if self._has_unsent:
+            self._has_unsent = False
+            self.awaited_until = now + PATIENCE
 
     def cancel(self, acquire: Request, name: str, ttl: float, now: float, claim: Claim | None = None) -> None:
         """Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later."""
@@ -74,6 +83,8 @@ class Cleanups:
     ) -> None:
         def handle_result(result: Result, now: float) -> None:
             self.count -= 1
+            if result.error is None and (result.value.get("released") or result.value.get("cancelled")):
+                self.progress_at = now
             if acquire is not None:
                 # With an earlier release of the number, the cluster could forget the acquire before the cancel.
                 self._requests.release_number(acquire)
@@ -109,6 +120,7 @@ class Cleanups:
             )
         )
         self.count += 1
+        self._has_unsent = True
         self.awaited_until = now + PATIENCE
         if claim is not None:
             claim.cleanup = request

@@ -38,6 +38,8 @@ class Core(Tables):
         self._flushes: list[Any] = []
         #: The tickets of `close`, and the work for which each waits.
         self._closes: dict[Any, list[Activity]] = {}
+        #: The tickets of `close` that now wait for the cleanups.
+        self._closing_flushes: set[Any] = set()
 
     @property
     def next_timer(self) -> float:
@@ -75,8 +77,9 @@ class Core(Tables):
             for function in self.timers.take_due(now):
                 function(now)
             self.requests.handle_timers(now)
+            self.claims.cleanups.record_sending(now)
             self._continue_closes(now)
-            self._complete_cleanup_waits(self._cleanup_waits.take_due(now), now)
+            self._expire_cleanup_waits(now)
             while self._flushes and not self.claims.cleanups.count:
                 self._end_cleanup_wait(self._flushes.pop(), now)
             if not self._continue_activities(now):
@@ -98,7 +101,20 @@ class Core(Tables):
                 activities.pop()
             if not activities:
                 del self._closes[ticket]
+                self._closing_flushes.add(ticket)
                 self.flush(ticket, now)
+
+    def _expire_cleanup_waits(self, now: float) -> None:
+        # Only `close` is extended. In an open client, the releases of other calls may never cease.
+        extended_until = self.claims.cleanups.progress_at + cleanups.PATIENCE
+        expired = []
+        for ticket in self._cleanup_waits.take_due(now):
+            if ticket in self._closing_flushes and now < extended_until:
+                self._cleanup_waits.set(ticket, extended_until)
+            else:
+                expired.append(ticket)
+        if expired:
+            self._complete_cleanup_waits(expired, now)
 
     def _follow_replacement(self, now: float) -> None:
         cluster = self.requests.cluster
@@ -164,7 +180,8 @@ class Core(Tables):
     def close(self, caller: Caller, ticket: Any, now: float) -> None:
         """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end.
 
-        The ticket is completed as by `flush`, once all work but the caller's has returned or is overdue.
+        The ticket is completed as by `flush`, once all work but the caller's has returned or is overdue. It also waits
+        for as long as the cleanups keep ending claims.
         """
         error = LeaseholdError("stopped", "the client was closed")
         for activity in list(self._activities):
@@ -209,4 +226,5 @@ class Core(Tables):
         for ticket in tickets:
             if activity := self._ending_activities.pop(ticket, None):
                 activity.handle_cleanup_end(now)
+        self._closing_flushes.difference_update(tickets)
         self.effects.extend(map(Completed, tickets))

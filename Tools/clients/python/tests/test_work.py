@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import contextlib
 import contextvars
+import json
 import math
 import multiprocessing.pool
 import queue
@@ -114,6 +115,43 @@ class SupervisionTests(WorldTest):
             (member,) = self.world.cluster.live("g/workers")
             self.assertEqual(member.value, "3")
             member.reason = "revoked"
+
+
+class CloseTests(WorldTest):
+    def close_with_slow_releases(self, close):
+        """The cluster answers five releases, one every half second. Returns the seconds that `close` takes."""
+        world, ticket = self.world, Ticket()
+        holds = [Hold([name], options_for("", ttl=600)) for name in "abcde"]
+        for hold in holds:
+            self.finish(self.begin(hold))
+        began = world.now
+
+        def answer_in_turn(attempt, end):
+            due = began + 0.5 * (1 + "abcde".index(json.loads(attempt.body)["name"]))
+            world.later(max(0, due - world.now), lambda: world.healthy(attempt, end))
+
+        world.set_all(answer_in_turn)
+        for hold in holds:
+            world.core.end(hold, 0.0, None, began)
+        close(ticket)
+        self.finish(ticket)
+        return world.now - began
+
+    def test_exit_goes_on_while_releases_end_claims(self):
+        self.close_with_slow_releases(lambda ticket: self.world.core.handle_exit(Caller(), ticket, self.world.now))
+        self.assert_no_claims()
+
+    def test_cancelled_call_does_not_wait_for_the_releases_of_others(self):
+        seconds = self.close_with_slow_releases(lambda ticket: self.world.core.flush(ticket, self.world.now))
+        self.assertAlmostEqual(seconds, 1)
+
+    def test_close_that_is_slow_to_create_its_releases_still_waits_for_them(self):
+        def close_slowly(ticket):
+            self.world.core.close(Caller(), ticket, self.world.now)
+            self.world.now += 1.2
+
+        self.close_with_slow_releases(close_slowly)
+        self.assert_no_claims()
 
 
 class SuccessTests(WorldTest):

@@ -68,8 +68,8 @@ export interface Answer<T> {
   readonly endpoint: number;
   /** The ID of the cluster that has answered. */
   readonly cluster: string | undefined;
-  /** Set for a change. */
-  readonly requestID?: string;
+  /** `Requests` sets it for a change. */
+  requestID?: string;
 }
 
 interface Flight {
@@ -273,8 +273,11 @@ export class Exchange<T> {
       }
       const hasLeader = !refusal || (!LEADERLESS_CODES.includes(refusal.code) && refusal.details.has_leader !== false);
       const predecessor = refusal?.details.predecessor;
-      const report = { endpoint: flight.index, logTime, hasLeader, predecessor, origin: flight.attempt.origin };
-      const isOwn = !id || (isProbe && !cluster.id) || cluster.recordReport({ ...report, id }, clock.now());
+      const { origin } = flight.attempt;
+      const isOwn =
+        !id ||
+        (isProbe && !cluster.id) ||
+        cluster.recordReport({ id, endpoint: flight.index, logTime, hasLeader, predecessor, origin }, clock.now());
       this.mayTakeEffect ||= refusal ? refusal.errorClass === "unknown" : !isOwn;
       if (!isOwn) {
         error = new LeaseholdError("wrong_cluster", `${address} belongs to another cluster than ${cluster.id}`);

@@ -76,7 +76,8 @@ export class Requests implements Network {
     if (turn) await turn;
     try {
       if (this.mayChangeCluster()) this.cluster.adoptReplacement(this.clock.now());
-      return await (request.change ? this.#change(request, deadline) : this.#exchange(request, deadline).result);
+      if (request.change) return await this.#change(request, deadline);
+      return await this.#exchange(request, deadline, request.cluster).result;
     } finally {
       lane?.leave();
       if (this.cluster.isInDoubt) void this.#search();
@@ -124,7 +125,7 @@ export class Requests implements Network {
     const cluster = request.cluster ?? this.cluster.id;
     const logTime = String(this.cluster.logTime);
     unanswered.add(number);
-    const exchange = this.#exchange({ ...request, cluster }, deadline, (headers) => {
+    const exchange = this.#exchange(request, deadline, cluster, (headers) => {
       headers["Leasehold-Request"] = id;
       headers["Leasehold-Lowest-Unanswered"] = String(unanswered.values().next().value);
       headers["Leasehold-Log-Time"] = logTime;
@@ -132,7 +133,8 @@ export class Requests implements Network {
     try {
       const answer = await exchange.result;
       unanswered.delete(number);
-      return { ...answer, requestID: id };
+      answer.requestID = id;
+      return answer;
     } catch (error) {
       // It is false after `key_reused`: an ID that belongs to other content has never executed this request.
       const { mayTakeEffect } = exchange;
@@ -154,11 +156,16 @@ export class Requests implements Network {
     }
   }
 
-  #exchange<T>(request: Request<T>, deadline: number, identify?: (headers: Record<string, string>) => void) {
+  #exchange<T>(
+    request: Request<T>,
+    deadline: number,
+    cluster: string | undefined,
+    identify?: (headers: Record<string, string>) => void,
+  ): Exchange<T> {
     const message = (isFirst: boolean): Message => {
       if (this.#isClosed) throw new LeaseholdError("stopped", "the client was closed");
       this.checkEndpoints();
-      if (request.cluster && request.cluster !== this.cluster.id) {
+      if (cluster && cluster !== this.cluster.id) {
         throw new LeaseholdError("wrong_cluster", "the cluster of the lease was replaced");
       }
       request.beforeAttempt?.();
@@ -169,11 +176,23 @@ export class Requests implements Network {
       const retry = isFirst ? undefined : request.retry;
       return { method: request.method, path: retry?.path ?? request.path, body: retry?.body ?? request.body, headers };
     };
-    const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure, allowsEarlyAttempt, patienceMs } = request;
-    const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
-    const options = { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, isProbe, onFailure };
-    const isChange = request.change !== undefined;
-    return new Exchange(this, { ...options, allowsEarlyAttempt, patienceMs, isChange, onOverload: request.onOverload });
+    // V8 is slow to add properties to the result of a spread, and this runs for each request.
+    return new Exchange(this, {
+      message,
+      deadline,
+      silenceMs: Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4)),
+      isChange: request.change !== undefined,
+      parse: request.parse,
+      ttlMs: request.ttlMs,
+      holdMs: request.holdMs,
+      patienceMs: request.patienceMs,
+      signal: request.signal,
+      isBackground: request.isBackground,
+      isProbe: request.isProbe,
+      allowsEarlyAttempt: request.allowsEarlyAttempt,
+      onFailure: request.onFailure,
+      onOverload: request.onOverload,
+    });
   }
 
   /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */

@@ -21,6 +21,8 @@ const DEFAULT_WARNING_DELAY_MS = 10_000;
 const MAX_SUCCESS_WAIT_MS = 300_000;
 /** The same as that of `leasehold run`. */
 const EXIT_STATUS_LOST = 79;
+/** The reason of the signals before a release. All leases share it, because a stack trace for each is expensive. */
+const RELEASING = new LeaseholdError("stopped", "the lease is being released");
 
 export type HoldOptions = ClaimOptions & Omit<WorkOptions, "ttlMs" | "signal">;
 
@@ -251,8 +253,7 @@ export class Scope {
       tenure.finish(this.#transfers.has(tenure) ? "transferred" : "released");
       this.#session.renewer.remove(tenure);
     }
-    if (this.signals.interruption.aborted) return;
-    this.signals.interrupt(new LeaseholdError("stopped", "the lease is being released"));
+    this.signals.interrupt(RELEASING);
   }
 
   #handleGraceEnd(): void {

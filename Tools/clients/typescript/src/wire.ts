@@ -77,7 +77,8 @@ export function optional<T>(value: unknown, parse: (value: unknown) => T): T | u
 }
 
 export function decodeText(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
+  // Most values in a list are empty, and the decoder is slow even for those.
+  return bytes.length === 0 ? "" : decoder.decode(bytes);
 }
 
 export function parseBody(response: Response): JSONObject {
@@ -110,7 +111,8 @@ export function serializable<T extends object>(result: T): T {
 export function parseBytes(object: JSONObject, key: string): Uint8Array {
   const base64 = optional(object[`${key}_base64`], asString);
   if (base64 !== undefined) return Uint8Array.from(Buffer.from(base64, "base64"));
-  return encoder.encode(optional(object[key], asString) ?? "");
+  const text = optional(object[key], asString);
+  return text ? encoder.encode(text) : new Uint8Array();
 }
 
 export function makeRecord(name: string, content: Uint8Array, version: bigint): LeaseRecord {

@@ -205,10 +205,12 @@ func roundTrip(transport *http.Transport, req *http.Request) (resp *http.Respons
 // read reads the body of a response, and closes it.
 func (e *endpoint) read(resp *http.Response) (*response, *Error) {
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
-	if err != nil {
+	// With MinRead to spare, the buffer need not grow to find the end.
+	buffer := bytes.NewBuffer(make([]byte, 0, min(max(resp.ContentLength, 0), maxResponseBytes)+bytes.MinRead))
+	if _, err := buffer.ReadFrom(io.LimitReader(resp.Body, maxResponseBytes+1)); err != nil {
 		return nil, e.describe(err)
 	}
+	body := buffer.Bytes()
 	if len(body) > maxResponseBytes {
 		return nil, unreachableError(rankOtherProgram, "the response of %s has more than %d MiB", e.url, maxResponseBytes>>20)
 	}

@@ -3,7 +3,6 @@ package leasehold
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"math"
 	"slices"
 	"strconv"
@@ -71,6 +70,7 @@ func (c *Client) Get(ctx context.Context, name string) (LeaseStatus, error) {
 func (c *Client) List(ctx context.Context, prefix string) ([]LeaseStatus, error) {
 	var leases []LeaseStatus
 	err := c.readPages(ctx, "leases", []string{"prefix", prefix}, func(page *pageJSON) {
+		leases = slices.Grow(leases, len(page.Leases))
 		for _, lease := range page.Leases {
 			leases = append(leases, lease.toInfo())
 		}
@@ -164,9 +164,10 @@ func (c *capacityJSON) UnmarshalJSON(data []byte) (err error) {
 		*c = Shared
 	case `"unlimited"`:
 		*c = Unlimited
+	case "null":
 	default:
-		var count uint32
-		err = json.Unmarshal(data, &count)
+		var count uint64
+		count, err = strconv.ParseUint(string(data), 10, 32)
 		*c = capacityJSON(min(count, math.MaxInt32))
 	}
 	return err

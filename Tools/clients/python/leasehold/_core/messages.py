@@ -133,7 +133,10 @@ def encode_value(value: bytes) -> dict[str, str]:
 def decode_bytes(answer: dict[str, Any], key: str) -> bytes:
     """Reads a value or a record, which is text or Base64. A missing one is empty."""
     text = answer.get(key)
-    return base64.b64decode(answer.get(f"{key}_base64") or "") if text is None else str.encode(text)
+    if text is not None:
+        return str.encode(text)
+    encoded = answer.get(f"{key}_base64")
+    return base64.b64decode(encoded) if encoded else b""
 
 
 def path_with_query(route: str, **parameters: object) -> str:

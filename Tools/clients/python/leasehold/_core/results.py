@@ -143,18 +143,27 @@ def parse_job_run(answer: dict[str, Any]) -> JobRun:
 
 def parse_holder(answer: dict[str, Any]) -> Holder:
     """Reads an element of `holders` or `members`."""
-    return Holder(
-        str(answer["holder"]),
-        int(answer["token"]),
-        str(answer["claim"]),
-        decode_bytes(answer, "value"),
-        int(answer["remaining_ms"]) / 1000,
-        answer.get("identity"),
-        answer.get("occurrence"),
-        _seconds(answer.get("granted_at_ms")),
-        _seconds(answer.get("duration_ms")),
-        parse_revocation(answer.get("revocation") or {}),
-    )
+    revocation = answer.get("revocation")
+    fields = {
+        "label": str(answer["holder"]),
+        "token": int(answer["token"]),
+        "claim_id": str(answer["claim"]),
+        "value": decode_bytes(answer, "value"),
+        "remaining": int(answer["remaining_ms"]) / 1000,
+        "identity": answer.get("identity"),
+        "occurrence": answer.get("occurrence"),
+        "granted_at": _seconds(answer.get("granted_at_ms")),
+        "duration": _seconds(answer.get("duration_ms")),
+        "revocation": parse_revocation(revocation) if revocation else None,
+    }
+    return _create_frozen(Holder, fields)
+
+
+def _create_frozen(kind: type[Value], fields: dict[str, Any]) -> Value:
+    """Takes all fields. The initializer of a frozen dataclass makes a call for each, which slows long lists."""
+    result = object.__new__(kind)
+    object.__setattr__(result, "__dict__", fields)
+    return result
 
 
 def _seconds(milliseconds: int | None) -> float | None:
@@ -187,14 +196,15 @@ def paused_error(lease: LeaseStatus) -> LeaseholdError | None:
 def parse_lease(answer: dict[str, Any]) -> LeaseStatus:
     """Reads the status of a lease."""
     version = answer["record_version"]
-    return LeaseStatus(
-        str(answer["name"]),
-        tuple(map(parse_holder, answer["holders"])),
-        int(answer["waiter_count"]),
-        None if version is None else int(version),
-        str(int(answer["index"])),
-        tuple(map(_parse_pause, answer.get("pauses") or ())),
-    )
+    fields = {
+        "name": str(answer["name"]),
+        "holders": tuple(map(parse_holder, answer["holders"])),
+        "waiter_count": int(answer["waiter_count"]),
+        "record_version": None if version is None else int(version),
+        "position": str(int(answer["index"])),
+        "pauses": tuple(map(_parse_pause, answer.get("pauses") or ())),
+    }
+    return _create_frozen(LeaseStatus, fields)
 
 
 def parse_listed_record(answer: dict[str, Any]) -> Record:

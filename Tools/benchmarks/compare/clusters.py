@@ -176,6 +176,10 @@ class Leasehold(Cluster):
     def native_endpoints(self, nodes=NODES):
         return ",".join(self.nodes[node].client_address for node in nodes)
 
+    def endpoints_with_both_ports(self, nodes):
+        """The list that all libraries and the command line accept."""
+        return ",".join(f"{self.nodes[node].client_address}:{self.nodes[node].http_address.split(':')[1]}" for node in nodes)
+
     def lock_command(self, name, ttl):
         return [self.program, "run", name, "--ttl", f"{ttl}s", "--wait", "forever", "--endpoints", self.native_endpoints(), "--"]
 

@@ -13,6 +13,8 @@ import sys
 import time
 import traceback
 
+import call_report
+import calls
 import outages
 import pages
 import scenarios
@@ -37,6 +39,7 @@ SCENARIOS = {
     "flood": scenarios.flood,
     "tls": scenarios.tls,
     "latency": scenarios.latency,
+    "calls": calls.calls,
 }
 PARTS = [*SCENARIOS, "throughput"]
 #: The flags that are stored with the figures.
@@ -50,14 +53,21 @@ def parse_arguments():
     add("--systems", default=",".join(systems.OTHERS), metavar="A,B", help="beside Leasehold, or `none` (default %(default)s)")
     add("--leasehold", default=os.environ.get("LEASEHOLD"), metavar="PROGRAM", help="default: $LEASEHOLD, or build it")
     add("--before", metavar="PROGRAM", help="also measure this earlier build; --write does not store its figures")
-    add("--before-library", metavar="FOLDER", help="the Go library for --before (default: Tools/clients/go)")
+    add("--before-checkout", metavar="FOLDER", help="the checkout with the libraries for --before (default: this one)")
     add("--rounds", type=int, default=3, metavar="N", help="turns of each system (default 3)")
     add("--seconds", type=float, default=1.5, metavar="N", help="duration of a measurement (default 1.5)")
     add("--slow-seconds", type=float, default=20, metavar="N", help="duration of slow-disks and flood (default 20)")
     add("--clients", type=int, default=64, metavar="N", help="for tls and throughput, at most 90 (default 64)")
-    add("--leases", type=int, default=1_000_000, metavar="N", help="for catch-up (default 1000000)")
+    add(
+        "--leases",
+        type=int,
+        default=1_000_000,
+        metavar="N",
+        help="for catch-up, and as a limit for the lists of calls (default 1000000)",
+    )
     add("--jobs", type=int, default=9, metavar="N", help="clusters that have an outage at the same time (default 9)")
     add("--outages", default="", metavar="PATTERN", help="only the outages whose name matches this regular expression")
+    add("--calls", default="", metavar="PATTERN", help="the same for the rows of calls, such as 'Go: One lock, TLS'")
     add("--write", action="store_true", help="store the figures of each part in results.json, and update the pages")
     add("--render", action="store_true", help="measure nothing; update the pages from results.json")
     add("--check", action="store_true", help="measure nothing; fail if the pages differ from results.json")
@@ -69,8 +79,10 @@ def parse_arguments():
         parser.error(f"unknown part or system: {', '.join(sorted(unknown))}; --help lists them")
     if arguments.write and arguments.systems != set(systems.OTHERS):
         parser.error("--write replaces whole rows; omit --systems")
-    if arguments.before_library and not arguments.before:
-        parser.error("--before-library needs --before")
+    if arguments.before_checkout and not arguments.before:
+        parser.error("--before-checkout needs --before")
+    if not calls.count_rows(arguments):
+        parser.error("--calls matches no row; a name is LANGUAGE: ROW, as in Tools/manual/reference/performance.md")
     if "throughput" not in arguments.parts:
         arguments.systems &= {"etcd", "zookeeper"}
     return arguments
@@ -85,8 +97,12 @@ def build_clients(arguments):
     say("Building the clients")
     command = ["go", "build", "-buildvcs=false", "-o", FOLDER / "load"]
     subprocess.run(command, cwd=TOOL / "load", env=libraries.tool_environment(), check=True)
-    for name, library in {"probe": "", **({"probe-before": arguments.before_library or ""} if arguments.before else {})}.items():
-        subprocess.run([TOOL / "probe-go", "build", "-o", FOLDER / name], env=os.environ | {"LIBRARY": library}, check=True)
+    for name, checkout in {
+        "probe": "",
+        **({"probe-before": arguments.before_checkout or ""} if arguments.before else {}),
+    }.items():
+        command = [TOOL / "with-libraries", "build", "-o", FOLDER / name, "probe"]
+        subprocess.run(command, env=os.environ | {"CHECKOUT": checkout}, check=True)
     subprocess.run(["clang", "-O", "-o", FOLDER / "floor", TOOL / "floor.c"], check=True)
 
 
@@ -159,6 +175,8 @@ def compare(arguments):
     for name, (table, chart) in pages.sections(measurements).items():
         print(f"{table}\n", flush=True)
         (FOLDER / f"{name}.svg").write_text(chart)
+    if timed := pages.of_calls(measurements):
+        print(f"{call_report.table(timed)}\n", flush=True)
     say(f"The rounds and the charts of this run are in {FOLDER}.")
     if failures:
         sys.exit(f"Failed: {'; '.join(failures)}. The logs are in {FOLDER}/data.")

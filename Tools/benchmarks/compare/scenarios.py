@@ -81,7 +81,8 @@ class Client(contextlib.AbstractContextManager):
         self.process = processes.start(command, start_new_session=True, **pipes, **options)
 
     def __exit__(self, *_):
-        os.killpg(self.process.pid, signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
 
     def read(self):
@@ -124,8 +125,17 @@ def start_holders(cluster, count):
 
 
 def bench(cluster, leader, *flags):
-    line = CommandLine(cluster.program, cluster.native_endpoints([leader]))
+    line = CommandLine(cluster.program, cluster.native_endpoints([leader]), LEASEHOLD_TLS=cluster.identity)
     return line.value(None, "bench", "acquire", "--ttl", "24h", *map(str, flags), seconds=600)
+
+
+def fill(cluster, leader, count, prefix):
+    """Creates leases in Leasehold, or keys with a lease in etcd."""
+    if isinstance(cluster, Leasehold):
+        bench(cluster, leader, prefix, "--count", count, "--connections", 8, "--depth", 128)
+    else:
+        with start_probe(cluster, [leader], mode="fill", count=count, name=prefix) as probe:
+            probe.expect("filled")
 
 
 def warm_up(clusters, options, jvm_measurements=8):
@@ -267,11 +277,7 @@ def catch_up(lab, options):
         leader, follower, late = cluster.roles()
         cluster.kill(late)
         say(f"{cluster.name}: creating {options.leases:,} leases")
-        if isinstance(cluster, Leasehold):
-            bench(cluster, leader, "--count", options.leases, "--connections", 8, "--depth", 128)
-        else:
-            with start_probe(cluster, [leader], mode="fill", count=options.leases) as probe:
-                probe.expect("filled")
+        fill(cluster, leader, options.leases, "bench/000000/")
         leader, follower = running = cluster.roles([leader, follower])
         yield {"memory": cluster.resident_bytes(leader)}
         with start_load(cluster, [leader], pause="2ms") as probe:

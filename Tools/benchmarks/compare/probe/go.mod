@@ -1,4 +1,4 @@
-// The libraries come from GOPATH: see ../probe-go. This file enables import paths with a major version.
+// The libraries come from GOPATH: see ../with-libraries. This file enables import paths with a major version.
 module probe
 
 go 1.25

@@ -108,7 +108,7 @@ func fillEtcd(addresses []string, count int) {
 	for first := 0; first < count; first += 100 {
 		var puts []etcd.Op
 		for i := first; i < min(first+100, count); i++ {
-			puts = append(puts, etcd.OpPut(fmt.Sprintf("bench/000000/%012d", i), "holder", etcd.WithLease(lease)))
+			puts = append(puts, etcd.OpPut(fmt.Sprintf("%s%012d", *name, i), "holder", etcd.WithLease(lease)))
 		}
 		must(client.Txn(ctx).Then(puts...).Commit())
 	}

@@ -31,7 +31,7 @@ var (
 	endpoints = flag.String("endpoints", "", "HOST:PORT of the nodes, with commas between them")
 	tlsFolder = flag.String("tls", "", "the certificate folder of the clients")
 	count     = flag.Int("count", 1, "the number of clients, or of keys to create")
-	name      = flag.String("name", newName(), "the lock to queue for, or the prefix of those to hold")
+	name      = flag.String("name", newName(), "the lock to queue for, or the prefix of those to hold or create")
 	ttl       = flag.Duration("ttl", 15*time.Second, "the TTL of a lease or session")
 	pause     = flag.Duration("pause", 0, "the mean time between a release and the next acquire")
 	holdTime  = flag.Duration("hold", 0, "the time between a grant and its release")

@@ -1,0 +1,30 @@
+// Times the calls of the client whose module is the first argument, as calls.py describes.
+import { createInterface } from "node:readline";
+
+const client = await import(`./${process.argv[2]}.mjs`);
+let operations = [];
+let calls = 0;
+
+/** Returns the elapsed seconds divided by the number of calls. */
+async function measure(seconds) {
+  const began = performance.now();
+  const earlierCalls = calls;
+  const elapsed = () => (performance.now() - began) / 1000;
+  const repeat = async (operate) => {
+    do await operate(++calls);
+    while (elapsed() < seconds);
+  };
+  await Promise.all(operations.map(repeat));
+  return elapsed() / (calls - earlierCalls);
+}
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [request, ...words] = line.split(" ");
+  if (request === "measure") {
+    process.stdout.write(`${await measure(Number(words[0]))}\n`);
+  } else {
+    const [call, size, ...names] = words;
+    operations = await Promise.all(names.map((name) => client.calls[call](name, Number(size))));
+  }
+}
+await client.close();

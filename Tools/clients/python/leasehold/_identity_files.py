@@ -37,8 +37,11 @@ def _read_file(path: str, max_bytes: int, expected: str) -> bytes:
         if stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode):
             reason = "is read again later to notice changes, so it cannot be a pipe; save it in a file"
             raise LeaseholdError("certificate_invalid", f"{path} {reason}")
-        with open(path, "rb") as file:
-            content = file.read(max_bytes + 1)
+        # A buffer would cost two more system calls, and each of them lets another thread take the GIL.
+        with open(path, "rb", buffering=0) as file:
+            content = b""
+            while len(content) <= max_bytes and (part := file.read(max_bytes + 1 - len(content))):
+                content += part
     except OSError as failure:
         raise _file_error(path, failure, expected) from None
     if len(content) > max_bytes:

@@ -84,7 +84,9 @@ class Runtime:
         self._commands: collections.deque[tuple[CoreHost, Any, Any]] = collections.deque()
         #: The sessions that have something to do.
         self._sessions: dict[CoreHost, None] = {}
-        self._transport = Transport(self._wake, self._warn)
+        #: They outlive a failure of the client, which replaces the transport.
+        self._file_readers = _system.ThreadPool()
+        self._transport = Transport(self._wake, self._warn, self._file_readers)
         self._exit_timers: _exit.ExitTimers | None = None
         self._spare_thread: _system.SpareThread | None = None
         #: One for each call of `on_loss` that has not returned.
@@ -348,7 +350,7 @@ class Runtime:
         self.claims_by_owner = {}
         self.outcomes.clear()
         self._transport.close()
-        self._transport = Transport(self._wake, self._warn)
+        self._transport = Transport(self._wake, self._warn, self._file_readers)
         for session in sessions:
             session.instances.current.unanswered.clear()
             core, session.core = session.core, session.create_core()

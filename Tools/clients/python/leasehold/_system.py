@@ -54,6 +54,32 @@ class SpareThread:
                 self._functions.popleft()()
 
 
+class ThreadPool:
+    """Calls each function at once, on an idle thread or else a new one. So a function that hangs delays no other."""
+
+    def __init__(self) -> None:
+        self._idle: list[SpareThread] = []
+
+    def call(self, function: Callable[[], object], then: Callable[[], object]) -> bool:
+        """Returns false if no thread can start. Only one thread may call this.
+
+        `then` follows even after an exception, and must not block: the thread is already available for the next call.
+        """
+        thread = self._idle.pop() if self._idle else SpareThread()
+
+        def run() -> None:
+            try:
+                function()
+                # An exception ends the thread instead.
+                self._idle.append(thread)
+            finally:
+                then()
+
+        if thread.has_started:
+            thread.call(run)
+        return thread.has_started
+
+
 def current_greenlet() -> Any:
     """The running greenlet if gevent or eventlet has patched this process, otherwise None."""
     is_patched = str(getattr(time.sleep, "__module__", "")).startswith(("gevent", "eventlet"))

@@ -143,8 +143,9 @@ class _Connection:
 class Transport:
     """The connections of a process. Name lookups and reads of files can block, and run on other threads."""
 
-    def __init__(self, wake: Callable[[], None], warn: Callable[[str], None]) -> None:
+    def __init__(self, wake: Callable[[], None], warn: Callable[[str], None], file_readers: _system.ThreadPool) -> None:
         self._wake = wake
+        self._file_readers = file_readers
         self._identity_reader = _IdentityReader(warn)
         self._exchanges: dict[Attempt, _Exchange] = {}
         self._connections: dict[_Connection, None] = {}
@@ -245,28 +246,37 @@ class Transport:
     def _look_up(
         self, key: Any, function: Callable[[], Any], exchange: _Exchange, then: Callable[[_Exchange, Any], None]
     ) -> None:
-        def run() -> None:
-            value: Any = LeaseholdError("unreachable", f"the connection to {exchange.endpoint} could not be prepared")
+        is_running = key in self._lookups
+        self._lookups.setdefault(key, {})[exchange] = then
+        if is_running:
+            return
+        value: Any = LeaseholdError("unreachable", f"the connection to {exchange.endpoint} could not be prepared")
+
+        def compute() -> None:
+            nonlocal value
             try:
                 value = function()
             except LeaseholdError as error:
                 value = error
-            finally:
-                self._finished_lookups.append((key, value))
-                self._wake()
 
-        is_running = key in self._lookups
-        self._lookups.setdefault(key, {})[exchange] = then
-        if is_running or _system.start_thread(run):
-            return
-        if key[0] == "host":
+        def report() -> None:
+            self._finished_lookups.append((key, value))
+            self._wake()
+
+        def run() -> None:
+            try:
+                compute()
+            finally:
+                report()
+
+        if key[0] != "host":
+            if not self._file_readers.call(compute, then=report):
+                run()
+        elif not _system.start_thread(run):
             # A name server can be silent for long, and this thread must report losses on time.
             message = f"the host name of {exchange.endpoint} was not resolved, because no thread can be started"
-            addresses = self._known_addresses.get(key)
-            self._finished_lookups.append((key, addresses or LeaseholdError("unreachable", message)))
-            self._wake()
-        else:
-            run()
+            value = self._known_addresses.get(key) or LeaseholdError("unreachable", message)
+            report()
 
     def _find_connection(self, exchange: _Exchange, credential: str | None) -> None:
         exchange.output = exchange.output or exchange.endpoint.encode(exchange.attempt, credential)

@@ -8,6 +8,7 @@ import collections.abc
 import concurrent.futures
 import contextlib
 import copy
+import dataclasses
 import functools
 import gc
 import http.server
@@ -34,6 +35,7 @@ from leasehold import (
     LeaseholdError,
     LeaseLostError,
     _arguments,
+    _identity_files,
     _runtime,
     _session,
     _system,
@@ -466,6 +468,42 @@ class ErrorTests(ClientTest):
                 pathlib.Path(file.name).write_text(secret + "\n")
                 client.get("a")
                 self.assertEqual(self.requests[-1].headers["Authorization"], f"Bearer {secret}")
+
+    def test_results_of_reads_equal_those_of_their_initializers(self):
+        with self.client.lease("a"):
+            lease = self.client.get("a")
+        for result in (lease, *lease.holders):
+            self.assertEqual(vars(result), vars(dataclasses.replace(result)))
+            self.assertEqual(hash(result), hash(dataclasses.replace(result)))
+
+    def test_credential_is_read_without_a_new_thread(self):
+        with tempfile.NamedTemporaryFile() as file:
+            pathlib.Path(file.name).write_text("secret")
+            client = Client(self.endpoint, credential_file=file.name)
+            client.get("a")
+            self.patch(_system, "start_thread", mock.Mock(wraps=_system.start_thread))
+            for _ in range(20):
+                client.get("a")
+            _system.start_thread.assert_not_called()
+
+    def test_credential_file_that_hangs_blocks_no_other_file(self):
+        def read_credential(path):
+            if path.endswith("hung"):
+                is_reading.set()
+                gate.wait()
+            return "secret"
+
+        is_reading, gate = threading.Event(), threading.Event()
+        self.addCleanup(gate.set)
+        self.patch(_identity_files, "read_credential", read_credential)
+        healthy, hung = (Client(self.endpoint, credential_file=path) for path in ("healthy", "hung"))
+        healthy.get("a")
+        blocked = threading.Thread(target=hung.get, args=["a"])
+        blocked.start()
+        self.assertTrue(is_reading.wait(HANG))
+        self.assertEqual(healthy.get("a").name, "a")
+        gate.set()
+        blocked.join()
 
     def test_connection_to_another_cluster_is_not_kept_because_a_load_balancer_would_pin_it(self):
         self.client.get("a")

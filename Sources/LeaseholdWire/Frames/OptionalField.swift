@@ -23,7 +23,9 @@ extension ByteReader {
 
     /// Reads a block of optional fields, and returns the bytes of one field. Nil if the block lacks it.
     mutating func optionalFields(joining field: OptionalField) throws(ByteDecodingError) -> [UInt8]? {
-        var block = ByteReader(try slice(Int(try uint16())))
+        let size = Int(try uint16())
+        guard size > 0 else { return nil }
+        var block = ByteReader(try slice(size))
         var joined: [UInt8]?
         while let tag = try? block.byte(), let length = try? block.byte(), let value = try? block.slice(Int(length)) {
             guard tag == field.rawValue else { continue }

@@ -30,6 +30,7 @@ final class CleanupTimerTests: XCTestCase {
         }
         XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(100))
         timer.recordResult(.done(.outcome(.refused(.claimUnknown))), now: time(40))
+        timer.recordResult(.done(.outcome(.released(claim: ClaimID(1), .revoked))), now: time(40))
         timer.recordResult(.done(.outcome(.updated(claim: ClaimID(1)))), now: time(40))
         XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(1_000))
         timer.recordResult(.done(.outcome(.released(claim: ClaimID(1), .released))), now: time(50))

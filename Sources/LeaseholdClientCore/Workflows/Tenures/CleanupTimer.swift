@@ -38,10 +38,21 @@ package struct CleanupTimer: Sendable {
     /// extends all waits. Reads are ignored, because a node without a leader still answers some of them.
     package mutating func recordResult(_ result: RequestResult, now: MonotonicTime) {
         switch result {
-        case .done(.outcome(.released)), .done(.outcome(.cancelled)), .done(.outcome(.recordWritten(_, _, .ended))):
+        case .done(.outcome(let outcome)) where outcome.hasEndedClaim:
             (shortUntil, extendedUntil) = (.zero, now + Self.limit)
         case .done(.acquired), .done(.outcome): shortUntil = .zero
         case .done, .notDone, .unknown: break
+        }
+    }
+}
+
+extension Outcome {
+    /// Whether the client's own command has ended its claim.
+    fileprivate var hasEndedClaim: Bool {
+        switch self {
+        case .released(_, let reason), .recordWritten(_, _, .ended(let reason, _)): reason == .released
+        case .cancelled(let cancellation): cancellation.isEffective
+        default: false
         }
     }
 }

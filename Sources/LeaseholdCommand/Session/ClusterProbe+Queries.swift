@@ -97,7 +97,6 @@ extension ClusterProbe {
         throws(CommandError) -> Finding
     {
         guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return .nothing }
-        if let cluster = try vouchedCluster(at: endpoints, within: timeout) { return .certain(cluster) }
         let probe = try askOrFail(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
         // One name may lead to a load balancer, and its next node may accept the identity.
         if endpoints.count > 1, let mistake = probe.mistake(areDefault: areDefault) { throw mistake }
@@ -112,19 +111,6 @@ extension ClusterProbe {
             return .ambiguous
         }
         return .restored(at: endpoint)
-    }
-
-    /// Saves TLS handshakes: as in a client's own survey, a node with a leader vouches for the IP addresses of the members
-    /// to which it is connected. Nil unless the first endpoint does so for all others, at once.
-    private static func vouchedCluster(at endpoints: [Endpoint], within timeout: Nanoseconds)
-        throws(CommandError) -> ClusterID?
-    {
-        guard DialCertificates.folder != nil, endpoints.count > 2, !endpoints.contains(where: \.isName) else {
-            return nil
-        }
-        let probe = try askOrFail(.cluster, at: [endpoints[0]], within: min(timeout, .milliseconds(50)))
-        let isVouched = endpoints.dropFirst().allSatisfy { probe.connectedMembers.contains($0.description) }
-        return isVouched ? probe.answers.all.first(where: \.hasLeader)?.cluster : nil
     }
 
     /// Throws if there are different clusters. Nodes that belong to none yet are ignored.

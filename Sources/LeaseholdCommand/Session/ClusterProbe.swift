@@ -77,8 +77,6 @@ package struct ClusterProbe: ~Copyable {
     private(set) var answers = SurveyAnswers()
     /// The clusters from whose backups those clusters were restored.
     private(set) var predecessors: [ClusterID] = []
-    /// The client addresses of the members to which those nodes are connected.
-    private(set) var connectedMembers: [String] = []
     /// The addresses of each endpoint, for the questions that go to all of them.
     private(set) var addresses: [[String]] = []
     /// The responses to ``Question/initialize(_:)``.
@@ -389,7 +387,6 @@ extension ClusterProbe {
         clusters.append((targets[index].endpoint, hello.cluster))
         answers.record(hello.cluster, hasLeader: hello.leader.node != nil, at: targets[index].endpoint.description)
         predecessors.append(hello.predecessor)
-        connectedMembers += hello.connectedMembers
         guard clusters.count == 1 else { return }
         let end = SystemClocks.monotonic + Self.clusterTimeout
         for other in targets.indices { targets[other].answerDeadline = end }

@@ -14,14 +14,14 @@ extension DialCertificates {
     /// The certificates in ``folder``. Nil: connect without TLS.
     static func ofEnvironment() throws(TLSError) -> DialCertificates? {
         guard let folder else { return nil }
-        if let known = loaded.withLock({ $0 }), known.folder == folder { return known.certificates }
+        if let known = loaded.withLock({ $0 }), known.isFresh(from: folder) { return known }
         let certificates = try DialCertificates(folder: folder)
-        loaded.withLock { $0 = (folder, certificates) }
+        loaded.withLock { $0 = certificates }
         return certificates
     }
 
-    /// Loading takes milliseconds, so a command does it once. Each copy still follows changes of the files.
-    private static let loaded = Monitor<(folder: String, certificates: DialCertificates)?>(nil)
+    /// Loading takes milliseconds, and a command needs the certificates three times as it starts.
+    private static let loaded = Monitor<DialCertificates?>(nil)
 
     /// Like ``ofEnvironment()``, for functions that report only system errors. The dispatcher has reported any other
     /// problem before. A connection without TLS is never the answer to one.

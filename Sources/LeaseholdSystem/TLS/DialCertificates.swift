@@ -21,6 +21,11 @@ package struct DialCertificates: Sendable {
     /// Creates certificates that never change.
     package init(_ context: TLSContext) { self.context = context }
 
+    /// Whether these are the certificates of a folder, and the next connection would not read its files again.
+    package func isFresh(from path: String) -> Bool {
+        folder?.path == path && SystemClocks.monotonic - checkedAt < Self.checkInterval
+    }
+
     /// Lets the next connection read the files in any case.
     package mutating func invalidate() { checkedAt = .zero }
 

@@ -170,7 +170,9 @@ int32_t leasehold_is_pipe(const char *path) {
 static int identify(int descriptor, const char *path, dev_t *device, ino_t *inode) {
 #ifdef STATX_INO
     struct statx brief;
-    if (statx(path ? AT_FDCWD : descriptor, path ? path : "", path ? 0 : AT_EMPTY_PATH, STATX_INO, &brief) == 0) {
+    // For the inode alone, NFS would never ask its server.
+    unsigned fields = STATX_INO | STATX_NLINK;
+    if (statx(path ? AT_FDCWD : descriptor, path ? path : "", path ? 0 : AT_EMPTY_PATH, fields, &brief) == 0) {
         *device = makedev(brief.stx_dev_major, brief.stx_dev_minor);
         *inode = brief.stx_ino;
         return 0;

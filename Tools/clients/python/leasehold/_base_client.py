@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import functools
 import os
 import socket
 from typing import Any, Callable, Mapping, Sequence
@@ -34,12 +33,6 @@ from ._work import Campaign, JobCall
 
 _MAX_NAMES = 100
 _MAX_PARTITIONS = 4096
-
-
-# Reading the host name lets another thread take the GIL.
-@functools.lru_cache(maxsize=1)
-def _default_label(pid: int) -> str:
-    return f"{socket.gethostname()}:{pid}"
 
 
 class BaseClient:
@@ -82,7 +75,7 @@ class BaseClient:
     @property
     def holder(self) -> str:
         """The label that others see as the holder."""
-        return self._holder or _default_label(os.getpid())
+        return self._holder or f"{socket.gethostname()}:{os.getpid()}"
 
     @holder.setter
     def holder(self, label: str) -> None:

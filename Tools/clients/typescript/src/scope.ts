@@ -21,8 +21,16 @@ const DEFAULT_WARNING_DELAY_MS = 10_000;
 const MAX_SUCCESS_WAIT_MS = 300_000;
 /** The same as that of `leasehold run`. */
 const EXIT_STATUS_LOST = 79;
-/** The reason of the signals before a release. All leases share it, because a stack trace for each is expensive. */
-const RELEASING = new LeaseholdError("stopped", "the lease is being released");
+
+/** The reason of the signals before a release. It has no stack trace, because one for each lease is expensive. */
+function releaseReason(): LeaseholdError {
+  const limit = Error.stackTraceLimit;
+  // Unlike an assignment, this does not throw if the built-in objects are frozen.
+  Reflect.set(Error, "stackTraceLimit", 0);
+  const reason = new LeaseholdError("stopped", "the lease is being released");
+  Reflect.set(Error, "stackTraceLimit", limit);
+  return reason;
+}
 
 export type HoldOptions = ClaimOptions & Omit<WorkOptions, "ttlMs" | "signal">;
 
@@ -253,7 +261,7 @@ export class Scope {
       tenure.finish(this.#transfers.has(tenure) ? "transferred" : "released");
       this.#session.renewer.remove(tenure);
     }
-    this.signals.interrupt(RELEASING);
+    this.signals.interrupt(releaseReason());
   }
 
   #handleGraceEnd(): void {

@@ -106,7 +106,7 @@ class Session(contextlib.AbstractContextManager):
         if not self.row.starts_driver and self.row.call != "backup":
             return self.ask(seconds)
         times: list[float] = []
-        while not times or sum(times) < seconds:
+        while not times or (self.row.starts_driver and sum(times) < seconds):
             times.append(self.time_new_driver() if self.row.starts_driver else self.time_backup())
         return sum(times) / len(times)
 
@@ -115,6 +115,8 @@ class Session(contextlib.AbstractContextManager):
             return self.client.report(f"measure {seconds}")
 
     def time_backup(self) -> float:
+        # A node of Leasehold takes at most one requested snapshot in a second.
+        time.sleep(1.2)
         # Without a change, a node could send the snapshot of the previous backup.
         wait_for(lambda: self.cluster.try_write(NODES[0]), START_SECONDS, f"a write to {self.system}")
         return self.ask(0)

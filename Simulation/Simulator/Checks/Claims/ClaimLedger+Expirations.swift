@@ -55,7 +55,9 @@ extension ClaimLedger {
         let lease = leases[leaseIndex]
         let waiting = lease.claims.first { $0.isWaiting && $0.endsAt > logTime }
         let taken = waiting == nil ? [] : lease.takenSlots(at: logTime)
-        guard let waiting, !waiting.hasBudget, taken.count < Int(taken.reduce(waiting.capacity, min)) else {
+        guard let waiting, !waiting.hasBudget, taken.count < Int(taken.reduce(waiting.capacity, min)),
+            !isPaused(lease.name)
+        else {
             leases[leaseIndex].grantableSince = nil
             return
         }

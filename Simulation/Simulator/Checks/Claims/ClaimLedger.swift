@@ -21,6 +21,11 @@ final class ClaimLedger {
     }()
     /// The committed command level.
     var level: UInt64 { machine.settings.level }
+
+    /// Whether a pause that has time left applies to a lease. The reference model checks the pauses themselves.
+    func isPaused(_ name: String) -> Bool {
+        name.withBytes { machine.pauses(covering: $0) }.contains { $0.remaining.map { $0 > .zero } ?? true }
+    }
     /// Who may do what after the last entry.
     var rights = RightsModel()
     var endedRuns = EndedRuns()

@@ -22,18 +22,21 @@ final class CleanupTimerTests: XCTestCase {
         XCTAssertEqual(timer.end(ofWaitSince: time(3_000)), time(4_000))
     }
 
-    func testOnlyAnEndedClaimExtendsTheWaits() {
+    func testOnlyAnAnsweredCommandRestoresTheWholeLimit() {
         var timer = CleanupTimer()
         timer.recordTimeout(now: time(0))
         for result in [RequestResult.unknown, .notDone(.abandoned), .done(.claimChanged(nil))] {
-            timer.recordResult(result, now: time(50))
+            timer.recordResult(result)
         }
         XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(100))
-        timer.recordResult(.done(.outcome(.refused(.claimUnknown))), now: time(40))
-        timer.recordResult(.done(.outcome(.released(claim: ClaimID(1), .revoked))), now: time(40))
-        timer.recordResult(.done(.outcome(.updated(claim: ClaimID(1)))), now: time(40))
+        timer.recordResult(.done(.outcome(.refused(.claimUnknown))))
         XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(1_000))
-        timer.recordResult(.done(.outcome(.released(claim: ClaimID(1), .released))), now: time(50))
+    }
+
+    func testOnlyAFurtherEndedClaimExtendsTheWaits() {
+        var timer = CleanupTimer()
+        timer.recordEndedClaims(1, now: time(50))
+        timer.recordEndedClaims(1, now: time(80))
         XCTAssertEqual(timer.end(ofWaitSince: time(0)), time(1_050))
         XCTAssertEqual(timer.end(ofWaitSince: time(900)), time(1_900))
     }

@@ -41,7 +41,7 @@ struct CallbackQueueTests {
         #expect(canStart(queue))
         #expect(queue.unavailableReason != nil, "concurrent callers must fail too")
         queue.phase = .running
-        queue.enqueue(.stop(deadline: .zero))
+        queue.enqueue(.stop(deadline: .zero, isGiven: true))
         _ = queue.handleStartFailure(.system("too many open files"))
         #expect(!canStart(queue), "the client was stopped in the meantime")
     }

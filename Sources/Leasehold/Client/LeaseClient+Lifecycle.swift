@@ -13,14 +13,14 @@ extension LeaseClient {
     /// }
     /// ```
     /// Call ``close(within:)`` for a graceful end: then this returns. If the task is cancelled instead, leases are also
-    /// released, but the client waits at most one second.
+    /// released, but the client waits only until one second has passed without a successful release.
     /// - Throws: `CancellationError` after a cancellation; ``LeaseholdError`` if the system provides no thread.
     public func run() async throws {
         if let reason = thread.start() { throw LeaseholdError.notDone(reason) }
         let reason = await withTaskCancellationHandler {
             await thread.waitForEnd()
         } onCancel: {
-            thread.stop(within: .seconds(1))
+            thread.stop(within: .seconds(1), isGiven: false)
         }
         if case .system = reason { throw LeaseholdError.notDone(reason) }
         try Task.checkCancellation()
@@ -59,8 +59,9 @@ extension LeaseClient {
     /// Until the client has ended, it still accepts other calls, such as reads, so that work in progress can finish.
     /// After that, every call fails with `.notDone(.stopped)`.
     ///
-    /// The call goes on while releases succeed. If the cluster does not answer, it returns one second after the last body,
-    /// and the leases expire. Cancelled calls, registrations that end, ``drain()`` and this call share that second.
+    /// Without a limit, the call goes on while releases succeed. If the cluster does not answer, it returns one second after
+    /// the last body, and the leases expire. Cancelled calls, registrations that end, ``drain()`` and this call share
+    /// that second.
     ///
     /// If the calling task is cancelled, the limit becomes zero. Further calls have no effect. A closed client cannot
     /// be started again.
@@ -86,8 +87,8 @@ extension LeaseClient {
     /// ```swift
     /// try client.closeOnTerminationSignal()
     /// ```
-    /// - Parameter limit: How long the bodies may take to return after the signal. By default, their grace, or ten
-    ///   seconds without one.
+    /// - Parameter limit: How long the bodies and the releases may take after the signal. By default, the bodies get their
+    ///   grace, or ten seconds without one.
     /// - Throws: `.notDone(.system)` if the system provides no thread or file descriptor.
     public func closeOnTerminationSignal(within limit: Duration? = nil) throws(LeaseholdError) {
         do throws(SystemError) { try onTerminationSignal { [thread] in thread.stop(within: limit) } } catch {

@@ -61,7 +61,7 @@ extension LeaseClient {
             _ = isolation
             try await service()
         } onCancel: { [thread] in
-            thread.stop(within: .seconds(1))
+            thread.stop(within: .seconds(1), isGiven: false)
         }
     }
 }

@@ -162,7 +162,7 @@ extension ClientEngine {
         switch effect {
         case .completed(let handle, let result):
             tenures.handleCompletion(of: handle, result)
-            cleanupTimer.recordResult(result, now: thread.now)
+            cleanupTimer.recordResult(result)
             guard let open = remove(handle) else { return }
             let callResult = callResult(for: open.call, result)
             if case .failure = callResult { open.call.wasQueued = loop.cores[0].wasQueued(handle) }

@@ -179,6 +179,7 @@ struct ClientEngine: ~Copyable {
         let changes = loop.cores[0].takeConnectionChanges()
         if !changes.isEmpty { checkSettings() }
         for event in loop.coreEvents { handleEffect(event.effect) }
+        cleanupTimer.recordEndedClaims(loop.cores[0].counts.endedClaims, now: thread.now)
         notify(changes)
     }
 
@@ -227,7 +228,7 @@ struct ClientEngine: ~Copyable {
         case .abandon(let call): abandon(call, now)
         case .limitWait(let call, let tenure): limitWait(of: call, releasing: tenure, now)
         case .workDeadlineChanged(let tenure): tenures.updateWorkDeadline(of: tenure, &loop.cores[0], now: now)
-        case .stop(let deadline): beginStop(deadline, now)
+        case .stop(let deadline, let isGiven): beginStop(deadline, isGiven: isGiven, now)
         case .watch(let subscription): watch(subscription, now)
         case .renew(let tenure): loop.cores[0].renewNow(tenure.lease, now: now)
         case .unwatch(let subscription): unwatch(subscription, now)
@@ -305,13 +306,14 @@ struct ClientEngine: ~Copyable {
     }
 
     /// Stops all bodies, whose leases are released when they have returned (trap 60), and releases all other leases.
-    private mutating func beginStop(_ deadline: MonotonicTime?, _ now: MonotonicTime) {
+    private mutating func beginStop(_ deadline: MonotonicTime?, isGiven: Bool, _ now: MonotonicTime) {
         let grace = tenures.all.compactMap { $0.withValidity { validity, _ in validity.grace } }.max() ?? .zero
         let workEnd: MonotonicTime = now + grace + TenureValidity.returnAllowance
-        if let deadline {
+        if let deadline, isGiven {
             givenStopLimit = min(givenStopLimit, deadline)
         } else {
-            defaultStopLimit = min(defaultStopLimit, workEnd + Nanoseconds(thread.configuration.requestTimeout))
+            let limit = deadline ?? workEnd + Nanoseconds(thread.configuration.requestTimeout)
+            defaultStopLimit = min(defaultStopLimit, limit)
         }
         guard stopDeadline == nil else { return }
         endAbandonedWaits()

@@ -278,12 +278,13 @@ final class ClientThread: Sendable {
     }
 
     /// Stops the client within a time. A client that was never used ends at once.
-    func stop(within limit: Duration?) {
+    /// - Parameter isGiven: Whether the program has chosen the limit. Otherwise releases that succeed extend it.
+    func stop(within limit: Duration?, isGiven: Bool = true) {
         let unhandled = commandQueue.withLock { queue -> CommandQueue.Unhandled? in
             queue.isDraining = true
             switch queue.phase {
             case .notStarted: return queue.end(.stopped)
-            case .running: queue.enqueue(.stop(deadline: limit.map { now + Nanoseconds($0) }))
+            case .running: queue.enqueue(.stop(deadline: limit.map { now + Nanoseconds($0) }, isGiven: isGiven))
             case .closed, .ended: break
             }
             return nil

@@ -15,8 +15,9 @@ struct CommandQueue {
         case limitWait(Call, releasing: SharedTenure?)
         /// The work under a lease has begun, has made progress, or was asked to stop.
         case workDeadlineChanged(SharedTenure)
-        /// The client stops, at this time at the latest. Without a time, all bodies get their grace.
-        case stop(deadline: MonotonicTime?)
+        /// The client stops by this time. Without a time, all bodies get their grace. Releases that succeed extend the time,
+        /// unless a caller has given it.
+        case stop(deadline: MonotonicTime?, isGiven: Bool)
         case renew(SharedTenure)
         case watch(Subscription)
         /// A watch has no reader any more.

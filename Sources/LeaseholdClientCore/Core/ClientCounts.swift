@@ -9,6 +9,8 @@ package struct ClientCounts: Hashable, Sendable {
     package var retries = 0
     /// Renewals of managed leases.
     package var renewals = 0
+    /// Claims that the client has ended by a release or a cancel.
+    package var endedClaims = 0
     /// Answers to attempts that were no longer waited for.
     package var lateAnswers = 0
     /// Connections that were closed because the node violated the protocol.

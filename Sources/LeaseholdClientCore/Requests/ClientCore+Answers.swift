@@ -206,6 +206,7 @@ extension ClientCore {
             return
         }
         requests[request].attempts.resolve(at: answered.position)
+        if outcome.hasEndedClaim { context.counts.endedClaims += 1 }
         switch (kind, outcome) {
         case (.managedRenewal, .renewed): handleRenewal(request, answered.attempt)
         case (.managedRenewal, _): retry(request, because: .unusableAnswer)
@@ -299,6 +300,17 @@ extension Command.Operation {
         switch self {
         case .quota(let quota): quota.maxClaims != nil
         case .changeRights(.block): true
+        default: false
+        }
+    }
+}
+
+extension Outcome {
+    /// Whether the client's own command has ended its claim.
+    fileprivate var hasEndedClaim: Bool {
+        switch self {
+        case .released(_, let reason), .recordWritten(_, _, .ended(let reason, _)): reason == .released
+        case .cancelled(let cancellation): cancellation.isEffective
         default: false
         }
     }

@@ -71,6 +71,16 @@ def test_rule12_close_goes_on_while_releases_end_claims(lab):
     check_released(lab, names)
 
 
+def test_rule12_close_outlasts_the_timeout_of_a_request(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    names = lease_names(lab, 60)
+    acquire_all(driver, names)
+    turnstile = Turnstile(proxy, names)
+    close = driver.send("close")
+    turnstile.admit_all(lambda: close.done)
+    check_released(lab, names)
+
+
 def test_rule12_exit_goes_on_while_releases_end_claims(lab):
     driver, proxy = lab.start_behind_proxy()
     names = lease_names(lab, 30)

@@ -1,4 +1,3 @@
-import LeaseModel
 package import LeaseholdBase
 
 /// Decides how long cleanup waits for the cluster: the release after a cancelled call, a drain, and a stop.
@@ -20,6 +19,7 @@ package struct CleanupTimer: Sendable {
     /// No wait ends before this time. Each release or cancel that ends a claim moves it forward, because a client with many
     /// leases needs longer than ``limit`` to release them all.
     package private(set) var extendedUntil = MonotonicTime.zero
+    private var endedClaims = 0
 
     package init() {}
 
@@ -34,25 +34,18 @@ package struct CleanupTimer: Sendable {
     /// Records that the cluster has renewed a lease. The cluster answers again, so waits get the full limit again.
     package mutating func recordRenewal() { shortUntil = .zero }
 
-    /// Records the result of a request. An answered command restores the full limit, and one that has ended a claim also
-    /// extends all waits. Reads are ignored, because a node without a leader still answers some of them.
-    package mutating func recordResult(_ result: RequestResult, now: MonotonicTime) {
+    /// Records the result of a request. An answered command restores the full limit. Reads are ignored, because a node
+    /// without a leader still answers some of them.
+    package mutating func recordResult(_ result: RequestResult) {
         switch result {
-        case .done(.outcome(let outcome)) where outcome.hasEndedClaim:
-            (shortUntil, extendedUntil) = (.zero, now + Self.limit)
         case .done(.acquired), .done(.outcome): shortUntil = .zero
         case .done, .notDone, .unknown: break
         }
     }
-}
 
-extension Outcome {
-    /// Whether the client's own command has ended its claim.
-    fileprivate var hasEndedClaim: Bool {
-        switch self {
-        case .released(_, let reason), .recordWritten(_, _, .ended(let reason, _)): reason == .released
-        case .cancelled(let cancellation): cancellation.isEffective
-        default: false
-        }
+    /// Extends all waits if ``ClientCounts/endedClaims`` has grown since the last call.
+    package mutating func recordEndedClaims(_ total: Int, now: MonotonicTime) {
+        guard total > endedClaims else { return }
+        (endedClaims, shortUntil, extendedUntil) = (total, .zero, now + Self.limit)
     }
 }

@@ -69,7 +69,9 @@ extension TenureRegistry {
         _ tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime
     ) -> SentRelease? {
         do throws(SubmissionError) {
-            let request = try send(tenure, timeout: nil, waiting: .nobody, &core, now: now)
+            // A stopping client waits while other releases succeed, which can take longer than one request may.
+            let timeout = isStopping ? max(core.configuration.requestTimeout, .seconds(60)) : nil
+            let request = try send(tenure, timeout: timeout, waiting: .nobody, &core, now: now)
             return SentRelease(request: request, tenure: tenure)
         } catch {
             if error == .tooManyRequests, isDraining || isStopping {

@@ -41,7 +41,9 @@ extension StateMachine {
                 (recordStore.count + Int(pending.claims) + Int(clamping: settings.expirationsPerEntry)) * Work.reorder
         case .changeRights(.setRules(let rules, _)): work = rules.count * Work.rule
         case .forgetJob: work = Work.jobRun
-        case .pause, .resume: work = pauseChangeWork(pending: pending)
+        case .pause: work = pauseChangeWork(pending: pending)
+        case .resume:
+            work = pauseChangeWork(pending: pending) + grantsAfterPause(at: time, limit: Work.maxRepeatable).total
         case .holdQuarantine: work = waiterCount == 0 ? 0 : claimCount * Work.visit + waiterCount * Work.claimChange
         case .settings, .endQuarantine, .changeRights, .changeCredentials: work = 0
         }

@@ -127,8 +127,9 @@ int32_t leasehold_rename_without_replacing(const char *from, const char *to) {
     // Without support in the file system, a hard link has the same effect: it never replaces an existing file.
     result = (int32_t)checked(link(from, to));
     if (result == 0) return (int32_t)checked(unlink(from));
-    if (result != -EPERM && result != -ENOSYS && result != -ENOTSUP) return result;
-    // A mounted bucket has no hard links either. Only a file that appears between these two calls could be replaced.
+    if (result == -EEXIST) return result;
+    // A mounted bucket has no hard links either, and says so with any error, even EIO. Only a file that appears between
+    // these two calls could be replaced.
     struct stat status;
     result = (int32_t)checked(lstat(to, &status));
     if (result == 0) return -EEXIST;

@@ -12,6 +12,7 @@ from harness.fault_proxy import Fault
 from harness.timing import wait_for
 
 #: The seconds between two requests that the proxy lets through. It is far below the second after which a client gives up.
+#: All must pass within four seconds, because Swift then no longer accepts the answer to a first attempt.
 PACE = 0.1
 
 
@@ -62,7 +63,7 @@ def check_released(lab, names):
 @pytest.mark.short
 def test_rule12_close_goes_on_while_releases_end_claims(lab):
     driver, proxy = lab.start_behind_proxy()
-    names = lease_names(lab, 25)
+    names = lease_names(lab, 16)
     acquire_all(driver, names)
     turnstile = Turnstile(proxy, names)
     close = driver.send("close")
@@ -72,8 +73,8 @@ def test_rule12_close_goes_on_while_releases_end_claims(lab):
 
 
 def test_rule12_close_outlasts_the_timeout_of_a_request(lab):
-    driver, proxy = lab.start_behind_proxy(timeout=2)
-    names = lease_names(lab, 60)
+    driver, proxy = lab.start_behind_proxy(timeout=1)
+    names = lease_names(lab, 25)
     acquire_all(driver, names)
     turnstile = Turnstile(proxy, names)
     close = driver.send("close")

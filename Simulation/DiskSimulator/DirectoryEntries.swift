@@ -61,6 +61,13 @@ enum NameChange: Hashable, Sendable {
         }
     }
 
+    func creates(_ name: String) -> Bool {
+        switch self {
+        case .set(let file, _), .rename(_, let file, _): file == name
+        case .remove: false
+        }
+    }
+
     func apply(to names: inout DirectoryEntries) {
         switch self {
         case .set(let name, let inode): names[name] = inode

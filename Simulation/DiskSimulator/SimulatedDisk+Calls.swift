@@ -157,6 +157,10 @@ extension SimulatedDisk: Disk {
             if left > 0, change.directory == directory {
                 change.apply(to: &durableNames)
                 left -= 1
+                // An earlier change of another directory must not bring the old name back when that one is synced.
+                if case .rename(let old, _, _) = change, rest.contains(where: { $0.creates(old) }) {
+                    rest.append(.remove(old))
+                }
             } else {
                 rest.append(change)
             }

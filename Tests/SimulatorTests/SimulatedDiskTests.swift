@@ -17,6 +17,17 @@ final class SimulatedDiskTests: XCTestCase {
         try disk.syncDirectory("")
     }
 
+    func testSyncOfADirectoryDoesNotRestoreAFileThatHasLeftIt() throws {
+        var disk = SimulatedDisk()
+        for folder in ["old", "new"] { try disk.makeDirectory(folder) }
+        try disk.syncDirectory("")
+        try disk.create("old/file")
+        try disk.rename("old/file", to: "new/file")
+        for folder in ["new", "old"] { try disk.syncDirectory(folder) }
+        XCTAssertEqual(try disk.durableCopy().list("old"), [])
+        XCTAssertEqual(try disk.durableCopy().list("new"), ["file"])
+    }
+
     func testCrashKeepsSyncedData() throws {
         var base = SimulatedDisk(choices: SeededChoices(seed: 3), nodeIndex: 1)
         try written(&base, bytes(2048))

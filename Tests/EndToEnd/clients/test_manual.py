@@ -35,6 +35,7 @@ NOT_RUN = {
     ("deploy/verifying.md", "--certificate-identity"): "only GitHub can sign with this identity",
     ("deploy/verifying.md", "gh attestation"): "only GitHub can attest a build",
     ("reference/platforms.md", "brew install"): "needs a Mac",
+    ("reference/performance.md", "compare/run"): "takes minutes; the long check `comparison` runs short rounds",
     ("reference/comparison.md", "compare/run"): "rewrites its page; the long check `comparison` runs short rounds",
 }
 #: The pages that use the lease of another page on purpose.

@@ -2,7 +2,7 @@
 
 from harness.access import new_credential, set_rules
 from harness.consul import Agent
-from harness.gateway import Caller, SecureCluster
+from harness.gateway import API, Caller, SecureCluster
 from harness.kubernetes import LeaseCaller, new_lease
 
 
@@ -32,7 +32,7 @@ def test_status_has_the_pauses_that_the_caller_may_read(stage):
     address = cluster.leader().http_address
 
     def pauses(**identity):
-        status = Caller(address, **identity).get("status")
+        status = Caller(address, **identity).get(API + "status")
         assert [node["role"] for node in status["nodes"]].count("follower") == 2, status
         return [pause["prefix"] for pause in status["pauses"]]
 

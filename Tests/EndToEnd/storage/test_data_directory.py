@@ -155,7 +155,7 @@ def test_two_nodes_without_their_data_form_no_new_cluster(cluster, line, leases)
     for node in wiped:
         os.rename(node.data, f"{node.data}-kept")
         node.start()
-    wait_for(lambda: all(" serving " in node.said() for node in wiped), 20, "the start of the nodes without data")
+    wait_for(lambda: all('"event": "serving"' in node.said() for node in wiped), 20, "the start of the nodes without data")
     # Several election timeouts.
     end = boot_time() + 3
     while boot_time() < end:

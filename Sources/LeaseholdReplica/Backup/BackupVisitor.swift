@@ -133,22 +133,16 @@ struct BackupVisitor: JournalVisitor {
 
     private mutating func apply(_ entry: Entry) {
         let header = entry.header
-        let stamp = EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime)
         do throws(UnsupportedCommandError) {
-            switch header.kind {
-            case .command:
-                try unsafe machine.value.apply(entry.payload.span.bytes, at: stamp, into: &output)
-                if !mayHaveOwnChanges { mayHaveOwnChanges = isClientChange(entry.payload) }
-            case .membership:
-                (membership, membershipIndex) = (entry.payload, header.index)
-                if position == .zero { bootstrapPayload = entry.payload }
-                try unsafe machine.value.begin(with: entry.payload.span.bytes)
-                machine.value.applyEmpty(at: stamp, into: &output)
-            case .empty: machine.value.applyEmpty(at: stamp, into: &output)
-            }
+            try unsafe machine.value.applyEntry(header, payload: entry.payload.span.bytes, into: &output)
         } catch {
             _ = fail(.unknownCommand(header.index, error))
             return
+        }
+        if header.kind == .command, !mayHaveOwnChanges { mayHaveOwnChanges = isClientChange(entry.payload) }
+        if header.kind == .membership {
+            (membership, membershipIndex) = (entry.payload, header.index)
+            if position == .zero { bootstrapPayload = entry.payload }
         }
         position = LogPosition(index: header.index, term: header.term)
     }

@@ -24,15 +24,16 @@ extension Replica {
             }
             #if PLANTED_BUGS
             machine.plantedBugState.steady = now.monotonic
+            machine.plantedBugState.term = raft.log.term(at: index.previous) ?? .zero
+            machine.recordTerm(header.term, logTime: header.logTime)
             #endif
-            let stamp = EntryStamp(index: index, logTime: header.logTime, wallTime: header.wallTime)
             do throws(UnsupportedCommandError) {
-                try Self.applyEntry(header, of: raft.log, at: stamp, to: &machine, into: &turn.applyOutput)
+                try machine.applyEntry(header, of: raft.log, into: &turn.applyOutput)
             } catch {
                 return terminate(output.logTooOld("entry \(index) \(error)"))
             }
             turn.applyWork += machine.workOfLastEntry
-            if !turn.applyOutput.events.isEmpty { recordEvents(at: stamp) }
+            if !turn.applyOutput.events.isEmpty { recordEvents(at: header.stamp) }
             notifyGroupSubscribers()
             audit?.recordEntry(header, of: raft.log, turn.applyOutput)
             if raft.isLeader, header.term == raft.term {
@@ -69,25 +70,6 @@ extension Replica {
 
     private static func payload(at index: LogIndex, of log: borrowing RaftLog) -> [UInt8] {
         log.payload(at: index).copiedBytes
-    }
-
-    /// Applies an entry of the log to a state.
-    static func applyEntry(
-        _ header: EntryHeader, of log: borrowing RaftLog, at stamp: EntryStamp, to machine: inout StateMachine,
-        into output: inout ApplyOutput
-    ) throws(UnsupportedCommandError) {
-        #if PLANTED_BUGS
-        // A snapshot lacks this term. Without it, the next entry would look like the first one of a new leader.
-        machine.plantedBugState.term = log.term(at: header.index.previous) ?? .zero
-        machine.recordTerm(header.term, logTime: stamp.logTime)
-        #endif
-        switch header.kind {
-        case .command: try machine.apply(log.payload(at: header.index), at: stamp, into: &output)
-        case .membership:
-            try machine.begin(with: log.payload(at: header.index))
-            machine.applyEmpty(at: stamp, into: &output)
-        case .empty: machine.applyEmpty(at: stamp, into: &output)
-        }
     }
 
     /// Answers the requests that the last applied entry has completed. Requests whose own entry was replaced get the

@@ -114,15 +114,14 @@ struct RecoveryVisitor: JournalVisitor {
                 failure = "entry \(next) is committed and missing"
                 return
             }
-            let stamp = EntryStamp(index: next, logTime: header.logTime, wallTime: header.wallTime)
             do throws(UnsupportedCommandError) {
-                try Replica.applyEntry(header, of: recovery.log, at: stamp, to: &machine.value, into: &output)
+                try machine.value.applyEntry(header, of: recovery.log, into: &output)
             } catch {
                 failure = "it \(error)"
                 unsupported = (next, error)
                 return
             }
-            eventLog.append(output, at: stamp)
+            eventLog.append(output, at: header.stamp)
             audit?.recordEntry(header, of: recovery.log, output)
             applied = AppliedPosition(index: next, logTime: header.logTime)
             recovery.markApplied(through: next)

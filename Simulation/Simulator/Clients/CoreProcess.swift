@@ -28,13 +28,10 @@ class CoreProcess: SimulatedProcess {
         label: String, endpoints: [String]? = nil, loneEndpoint: LoneEndpoint? = nil, stopMargin: Nanoseconds = .zero,
         _ world: World
     ) {
-        configuration = ClientConfiguration(
-            endpoints: endpoints ?? loneEndpoint.map { [$0.address] } ?? world.nodes.map(\.listing.clientAddress))
-        configuration.keepsSpareConnection = world.plan.usesTLS
-        configuration.failsWhenRefused = true
-        configuration.surveysEndpoints = true
+        configuration = .command(
+            endpoints: endpoints ?? loneEndpoint.map { [$0.address] } ?? world.nodes.map(\.listing.clientAddress),
+            usesTLS: world.plan.usesTLS, stopMargin: stopMargin)
         configuration.hasUnambiguousNames = true
-        configuration.stopMargin = stopMargin
         let index = world.processes.count
         let clock = world.clock(of: index)
         core = Self.makeCore(index, key: 0, configuration, clock, world)

@@ -206,22 +206,18 @@ package final class SimulatedClient: SimulatedProcess {
     func start(in world: World) {
         let now = reading(at: world.now).monotonic
         loneEndpoint = world.loneEndpoint(of: self)
-        var configuration = ClientConfiguration(
-            endpoints: loneEndpoint.map { [$0.address] } ?? (1...world.plan.nodes).map { "node\($0):7401" })
+        let endpoints = loneEndpoint.map { [$0.address] } ?? (1...world.plan.nodes).map { "node\($0):7401" }
         var seeds = world.choices.randomSource(.seed, processIndex, choiceKey)
         let (instance, seed) = (ClientInstance(max(1, seeds.next())), seeds.next())
-        // Some clients have few request slots.
-        if seeds.chance(1, in: 2) { configuration.maxConcurrentRequests = Self.minConcurrentRequests }
-        // Like clients with TLS.
-        configuration.keepsSpareConnection = seeds.chance(1, in: 2)
+        let hasFewRequestSlots = seeds.chance(1, in: 2)
+        var configuration = ClientConfiguration.library(endpoints: endpoints, usesTLS: seeds.chance(1, in: 2))
+        if hasFewRequestSlots { configuration.maxConcurrentRequests = Self.minConcurrentRequests }
+        // The settings in which gateways and commands differ from the library are mixed at random.
         configuration.prefersLeader = seeds.chance(1, in: 3)
-        // Like a gateway with many streams.
         if seeds.chance(1, in: 3) { configuration.watchedBytesPerTurn = 1 }
-        // Like the SDK and the commands.
         configuration.failsWhenRefused = seeds.chance(2, in: 3)
         configuration.hasDefaultEndpoints = seeds.chance(1, in: 4)
         configuration.surveysBeforeAnyRequest = seeds.chance(1, in: 8)
-        configuration.surveysEndpoints = true
         configuration.hasUnambiguousNames = true
         core = ClientCore(configuration: configuration, instance: instance, seed: seed, now: now)
         core?.surveyAddresses(configuration.endpoints.map { world.addresses(behind: $0, for: self) })

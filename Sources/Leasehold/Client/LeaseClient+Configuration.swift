@@ -45,16 +45,13 @@ extension LeaseClient {
         }
 
         var coreConfiguration: ClientConfiguration {
-            var core = ClientConfiguration(endpoints: (try? nodeAddresses()) ?? [])
-            core.hasDefaultEndpoints = hasDefaultEndpoints
+            var core = ClientConfiguration.library(
+                endpoints: (try? nodeAddresses()) ?? [], areDefault: hasDefaultEndpoints, usesTLS: tls != nil,
+                connectsEagerly: connectsEagerly)
             core.clusterID = clusterID.flatMap(ClusterID.init(parsing:)) ?? .uninitialized
             core.requestTimeout = Nanoseconds(requestTimeout)
             core.maxConcurrentRequests = maxConcurrentRequests
             core.maxLeases = maxLeases
-            core.connectsEagerly = connectsEagerly
-            core.keepsSpareConnection = tls != nil
-            core.failsWhenRefused = true
-            core.surveysEndpoints = true
             return core
         }
 

@@ -46,10 +46,11 @@ struct FleetLoad: ~Copyable {
             maxConnections: min(descriptors, plan.connections * ClientLimits.endpoints), certificates: try .required(),
             credential: try .required())
         try loop.watch(signals)
-        var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
+        var configuration = ClientConfiguration.library(
+            endpoints: endpoints.map(\.description), usesTLS: loop.certificates != nil)
         configuration.requestTimeout = plan.timeout
-        configuration.keepsSpareConnection = loop.certificates != nil
-        configuration.surveysEndpoints = true
+        // As in the other workloads, a refused request lasts until its timeout.
+        configuration.failsWhenRefused = false
         for _ in 0..<plan.connections {
             _ = loop.add(
                 ClientCore(

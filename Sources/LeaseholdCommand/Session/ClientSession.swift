@@ -70,15 +70,10 @@ package struct ClientSession: ~Copyable {
     {
         let certificates: DialCertificates? = try .required()
         let first: Endpoint? = if case .restored(let endpoint) = finding { endpoint } else { nil }
-        let ordered = first.map { first in [first] + endpoints.filter { $0 != first } } ?? endpoints
-        var configuration = ClientConfiguration(endpoints: ordered.map(\.description))
-        configuration.beginsAtFirstEndpoint = first != nil
-        configuration.surveysEndpoints = true
-        configuration.surveysBeforeAnyRequest = finding == .ambiguous
-        (configuration.failsWhenRefused, configuration.hasDefaultEndpoints) = (true, areDefault)
+        var configuration = ClientConfiguration.command(
+            endpoints: endpoints.map(\.description), areDefault: areDefault, usesTLS: certificates != nil,
+            stopMargin: stopMargin, firstEndpoint: first?.description, hasSeenSeveralClusters: finding == .ambiguous)
         configuration.requestTimeout = timeout
-        configuration.stopMargin = stopMargin
-        configuration.keepsSpareConnection = certificates != nil
         let core = ClientCore(
             configuration: configuration, instance: ClientInstance(try SystemRandom.next()),
             seed: try SystemRandom.next(), now: SystemClocks.monotonic)

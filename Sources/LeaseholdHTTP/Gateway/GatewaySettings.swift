@@ -27,17 +27,9 @@ package struct GatewaySettings: Sendable {
 
     /// Creates a client of the cluster from two random numbers.
     package func makeClient(instance: UInt64, seed: UInt64, now: MonotonicTime) -> ClientCore {
-        var client = ClientConfiguration(endpoints: endpoints)
+        var client = ClientConfiguration.gateway(
+            endpoints: endpoints, isInNode: isInNode, callerTTL: HTTPLimits.survivingTTL)
         client.requestTimeout = requestTimeout
-        client.trustsWatchPositions = false
-        // The client gets no budget of its own for watch events, because the multiplexer has one for all clients.
-        client.watchedBytesPerTurn = 0
-        client.prefersLeader = true
-        client.surveysEndpoints = true
-        client.failsDuringOutage = true
-        // In a node, the first endpoint is that node. It announces the new leader if the old leader freezes.
-        client.beginsAtFirstEndpoint = isInNode
-        client.callerTTL = HTTPLimits.survivingTTL
         // Allow one request for each connection, as many again for requests that outlive their connections, and the
         // probe for the leader.
         client.maxConcurrentRequests = 2 * maxConnections + HTTPLimits.refusedConnections + 1

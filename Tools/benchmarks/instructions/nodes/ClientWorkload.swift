@@ -34,9 +34,7 @@ struct ClientWorkload {
     private init() throws {
         cluster = try LockstepCluster()
         for _ in 0..<1_000 where cluster.leader == nil { cluster.advance(by: .milliseconds(10)) }
-        var configuration = ClientConfiguration(endpoints: LockstepCluster.clientAddresses)
-        configuration.failsWhenRefused = true
-        configuration.surveysEndpoints = true
+        let configuration = ClientConfiguration.library(endpoints: LockstepCluster.clientAddresses, usesTLS: false)
         for number in 1...64 as ClosedRange<UInt64> {
             let core = ClientCore(
                 configuration: configuration, instance: ClientInstance(number), seed: number, now: cluster.now.monotonic

@@ -50,6 +50,11 @@
             Int64(integer(in: Int(range.lowerBound.rawValue)...Int(range.upperBound.rawValue))))
     }
 
+    /// Returns a delay between half the limit and the limit, so that clients that have failed together retry apart.
+    @inlinable public mutating func jitteredDelay(upTo limit: Nanoseconds) -> Nanoseconds {
+        limit / 2 + duration(in: .zero...(limit / 2))
+    }
+
     /// Returns true with a probability of `numerator` in `denominator`.
     @inlinable public mutating func chance(_ numerator: UInt64, in denominator: UInt64) -> Bool {
         below(denominator) < numerator

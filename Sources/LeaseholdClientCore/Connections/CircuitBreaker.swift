@@ -54,6 +54,6 @@ struct CircuitBreaker: Sendable {
         }
         openings += 1
         let limit = Self.backoff.bound(afterFailures: openings)
-        state = .open(until: now + limit / 2 + random.duration(in: .zero...(limit / 2)))
+        state = .open(until: now + random.jitteredDelay(upTo: limit))
     }
 }

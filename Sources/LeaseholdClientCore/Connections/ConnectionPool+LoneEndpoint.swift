@@ -147,7 +147,7 @@ extension ConnectionPool {
         let ttl = shortestTTL ?? .seconds(60)
         let factor = 1 + Swift.min(endpoints[index].reconnection.attempts, Self.maxReconnectDelayFactor)
         let delay = Swift.max(Swift.min(Self.reconnectDelay, ttl / 4), .milliseconds(250)) * Int64(factor)
-        return delay / 2 + random.duration(in: .zero...(delay / 2))
+        return random.jitteredDelay(upTo: delay)
     }
 
     /// Whether the client must give up a connection to reach another node at its address.

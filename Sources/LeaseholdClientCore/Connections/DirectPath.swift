@@ -40,6 +40,6 @@ struct DirectPath: Sendable {
         failures += 1
         failedAt = now
         let limit = Self.backoff.bound(afterFailures: failures)
-        retryAt = now + Swift.max(pause, limit / 2 + random.duration(in: .zero...(limit / 2)))
+        retryAt = now + Swift.max(pause, random.jitteredDelay(upTo: limit))
     }
 }

@@ -22,6 +22,6 @@ package struct WorkBackoff: Sendable {
     ) -> Nanoseconds {
         failures = max(minimum, time >= Self.recoveryTime ? 1 : failures + 1)
         let limit = Self.limits.bound(afterFailures: failures)
-        return random.duration(in: (limit / 2)...limit)
+        return random.jitteredDelay(upTo: limit)
     }
 }

@@ -380,7 +380,7 @@ struct PeerLink: Sendable {
         let doublings = min(failures, 5)
         failures = failures &+ 1
         let backoff = Nanoseconds.milliseconds(10 << Int64(doublings))
-        return now + backoff / 2 + random.duration(in: .zero...backoff / 2)
+        return now + random.jitteredDelay(upTo: backoff)
     }
 
     // MARK: Deadlines

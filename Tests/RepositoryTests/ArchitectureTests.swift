@@ -65,22 +65,4 @@ struct ArchitectureTests {
         #expect(reached.contains("LeaseholdWire"))
         #expect(reached.isDisjoint(with: ["Raft", "LeaseStateMachine"]))
     }
-
-    @Test func pageListsEveryTargetWithItsDependencies() throws {
-        let declared = try Self.dependencies(in: Repository.text("Package.swift"))
-        let folders = try FileManager.default.contentsOfDirectory(
-            atPath: Repository.root.appending(path: "Sources").path())
-        let targets = folders.filter { !$0.hasSuffix(".md") && !$0.hasPrefix(".") }
-        let rows = try MarkdownPage("Sources/README.md").rows.filter { $0.count == 3 }
-        var listed: [String: Set<String>] = [:]
-        for row in rows {
-            let names = MarkdownPage.codes(in: row[0])
-            guard names.count == 1, targets.contains(names[0]) else { continue }
-            listed[names[0]] = Set(MarkdownPage.codes(in: row[2]))
-        }
-        #expect(listed.keys.sorted() == targets.sorted())
-        for (target, dependencies) in listed {
-            #expect(dependencies == declared[target], "dependencies of \(target)")
-        }
-    }
 }

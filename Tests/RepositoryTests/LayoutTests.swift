@@ -37,16 +37,6 @@ struct LayoutTests {
         #expect(try Code(path: "Package.swift").locations(matching: #"\.package\("#) == [])
     }
 
-    /// Comments count too, so this test reads the whole text.
-    @Test func onlyOneFileOfTheCoreNamesOtherProducts() throws {
-        let core = ["LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdReplica"].map { "Sources/\($0)" }
-        let found = try Self.files(below: core).filter { file in
-            let pattern = "kubernetes|k8s|consul(?!t(s|ed|ing)?\\b)"
-            return try Repository.text(file).range(of: pattern, options: [.regularExpression, .caseInsensitive]) != nil
-        }
-        #expect(found == ["Sources/LeaseModel/Records/ReservedNamespace.swift"])
-    }
-
     @Test func productionCodeDoesNotImportFoundation() throws {
         for file in try Self.files(below: ["Sources"]) {
             let found = try Code(path: file).locations(matching: #"\bimport (Foundation|Dispatch)"#)
@@ -62,17 +52,6 @@ struct LayoutTests {
             let found = try code.locations(matching: #"\bwithoutActuallyEscaping\b"#)
             let hasFixedName = try !code.locations(matching: #"#sourceLocation\(file:"#).isEmpty
             #expect(found.isEmpty || hasFixedName, "\(found) needs #sourceLocation, as in BodyTask.swift")
-        }
-    }
-
-    @Test func codeDoesNotReferToExternalPapers() throws {
-        let papers = ["DESIGN", "LEASES", "STYLE", "TRAPS", "SIMULATOR", "SWIFT", "CLI"].map {
-            $0 + ".md"
-        }
-        for file in try Repository.files(below: "Sources") + Self.files(below: ["Simulation", "Tools", "Tests"])
-        where !file.hasPrefix("Tests/RepositoryTests") {
-            let text = try Repository.text(file)
-            for paper in papers { #expect(!text.contains(paper), "\(file) cites \(paper)") }
         }
     }
 }

@@ -34,7 +34,7 @@ struct ConnectionPool: Sendable {
     private(set) var affordableSilence = Nanoseconds.max
     /// Connections that were opened, lost or not established, until a driver takes them.
     private var changes: [ConnectionChange] = []
-    private let inPlace = InPlace()
+    private let addressOnlyMarker = AddressOnlyMarker()
 
     init(_ configuration: ClientConfiguration, instance: ClientInstance, _ random: inout RandomSource) {
         self.configuration = configuration

@@ -29,12 +29,6 @@ package struct NetworkSource: Hashable, Sendable, CustomStringConvertible {
         NetworkSource(rawValue: rawValue & UInt64.max << UInt64(level * (isIPv4 ? 8 : 16)))
     }
 
-    /// The number of networks to which both sources belong.
-    func sharedLevels(with other: NetworkSource) -> Int {
-        let (difference, bits) = (rawValue ^ other.rawValue, isIPv4 ? 8 : 16 as UInt64)
-        return difference == 0 ? 3 : difference >> bits == 0 ? 2 : difference >> (2 * bits) == 0 ? 1 : 0
-    }
-
     package var description: String {
         if rawValue == 0 { return "this machine" }
         if isIPv4 { return [24, 16, 8, 0].map { String(rawValue >> $0 & 0xFF) }.joined(separator: ".") }

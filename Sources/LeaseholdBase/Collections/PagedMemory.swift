@@ -1,25 +1,26 @@
-/// Copy-on-write memory in pages. The tables in this folder are built on it.
+/// Copy-on-write memory in pages. The tables in this folder and the state machine's arenas are built on it.
 ///
 /// A copy costs one reference. The next write to either copy then copies the list of pages, and the first write to each
 /// page copies that page. A snapshot can therefore keep a table of a million records while the original changes. While
 /// there is no copy, a write checks one reference count, and a read checks none, unlike with an array of arrays.
 ///
 /// - Important: The memory of a new page is not initialized. The owner must write each byte before it reads it.
-@safe @frozen @usableFromInline struct PagedMemory: @unchecked Sendable {
+@safe @frozen public struct PagedMemory: @unchecked Sendable {
     @usableFromInline var list: PageList
     /// The pages of `list`, cached to avoid an indirection.
-    @usableFromInline var pages: UnsafeMutablePointer<Page>
+    public var pages: UnsafeMutablePointer<Page>
 
     /// Creates memory with the given number of empty pages.
-    @usableFromInline init(emptyPages count: Int = 0) {
+    public init(emptyPages count: Int = 0) {
         list = PageList(capacity: max(count, 4), emptyPages: count)
         unsafe pages = list.pages
     }
 
-    @inlinable var pageCount: Int { unsafe list.count }
+    /// The number of pages.
+    @inlinable public var pageCount: Int { unsafe list.count }
 
     /// Makes a page writable. Call this before each write.
-    @inlinable @inline(__always) mutating func prepareToWrite(_ page: Int) {
+    @inlinable @inline(__always) public mutating func prepareToWrite(_ page: Int) {
         if unsafe !isKnownUniquelyReferenced(&list) || list.origin != nil { makeWritable(page) }
     }
 
@@ -32,7 +33,7 @@
     }
 
     /// Adds a page of the given size in bytes.
-    @usableFromInline @inline(never) mutating func appendPage(ofSize size: Int) {
+    @inline(never) public mutating func appendPage(ofSize size: Int) {
         if !isKnownUniquelyReferenced(&list) { list = list.copy() }
         unsafe list.append(Page(size: size))
         unsafe pages = list.pages
@@ -49,11 +50,11 @@
 }
 
 /// A page of memory.
-@unsafe @frozen @usableFromInline struct Page {
+@unsafe @frozen public struct Page {
     /// Nil for an empty page.
-    @usableFromInline var address: UnsafeMutableRawPointer?
+    public var address: UnsafeMutableRawPointer?
     /// The size in bytes.
-    @usableFromInline let size: UInt32
+    public let size: UInt32
     /// A number for the owner of the memory. A ``LookupTable`` counts the entries of the page here.
     @usableFromInline var used: UInt32 = 0
 

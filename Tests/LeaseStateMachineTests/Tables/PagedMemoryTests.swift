@@ -2,6 +2,7 @@ import Dispatch
 import TestSupport
 import XCTest
 
+@testable import LeaseStateMachine
 @testable import LeaseholdBase
 
 /// Copies of tables share memory, but must behave like independent values.

@@ -2,6 +2,8 @@ import LeaseholdBase
 import TestSupport
 import XCTest
 
+@testable import LeaseStateMachine
+
 final class CompactArenaTests: XCTestCase {
     /// An arena, and the strings by their owners.
     private struct Strings {

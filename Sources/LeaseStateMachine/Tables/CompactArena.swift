@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// Stores byte strings like ``ByteArena``, but without gaps, so that its memory follows the bytes that it holds.
 ///
 /// A client that chooses the sizes of its strings, and which of them to remove, could otherwise leave almost empty
@@ -6,7 +8,7 @@
 ///
 /// A string takes at most half more than its length, plus 12 bytes. Each of the 32 classes has at most one page
 /// that is not full.
-public struct CompactArena: Sendable {
+struct CompactArena: Sendable {
     private struct SizeClass: Sendable {
         var pages: [UInt32] = []
         var count = 0
@@ -20,14 +22,14 @@ public struct CompactArena: Sendable {
     private var freePages: [UInt32] = []
 
     /// Creates an empty arena.
-    public init() {}
+    init() {}
 
     /// The memory of all pages, in bytes. It is the most that was ever needed at one time.
-    public var reservedBytes: Int { memory.pageCount * Self.pageSize }
+    var reservedBytes: Int { memory.pageCount * Self.pageSize }
 
     /// Stores a copy of up to ``ByteArena/maximumLength`` bytes, and returns its slot.
     /// - Complexity: O(n).
-    public mutating func insert(_ bytes: RawSpan, owner: UInt32) -> UInt32 {
+    mutating func insert(_ bytes: RawSpan, owner: UInt32) -> UInt32 {
         let length = bytes.byteCount
         precondition(length <= ByteArena.maximumLength, "the string is too long")
         guard length > 0 else { return 0 }
@@ -54,7 +56,7 @@ public struct CompactArena: Sendable {
     /// Removes a string. The length must be the one that it was created with.
     /// - Returns: The owner of the string that has moved into the slot, if any.
     /// - Complexity: O(length).
-    public mutating func remove(_ slot: UInt32, length: Int) -> UInt32? {
+    mutating func remove(_ slot: UInt32, length: Int) -> UInt32? {
         guard length > 0 else { return nil }
         let sizeClass = ByteArena.sizeClass(of: length)
         let last = classes[sizeClass].count - 1
@@ -72,7 +74,7 @@ public struct CompactArena: Sendable {
 
     /// Returns the bytes in a slot.
     @_lifetime(borrow self)
-    public func bytes(_ slot: UInt32, length: Int) -> RawSpan {
+    func bytes(_ slot: UInt32, length: Int) -> RawSpan {
         guard length > 0 else { return RawSpan() }
         let start = unsafe UnsafeRawPointer(address(of: Int(slot), length) + Self.ownerBytes)
         let span = unsafe RawSpan(_unsafeStart: start, byteCount: length)

@@ -1,36 +1,38 @@
+internal import LeaseholdBase
+
 /// Slots in the byte order of their keys: a crit-bit tree (D. J. Bernstein's variant of Morrison's PATRICIA trie).
 ///
 /// Each node stores the first bit in which the keys below it differ. A key takes 12 bytes, there is no rebalancing, and
 /// the shape depends only on the set of keys. The tree does not store keys. Operations return a candidate slot, and the
 /// caller compares its key (see ``CriticalBit``).
-@frozen public struct OrderedIndex: Sendable {
-    @frozen @usableFromInline struct Node: BitwiseCopyable, Sendable {
+struct OrderedIndex: Sendable {
+    struct Node: BitwiseCopyable, Sendable {
         /// The subtrees for a clear and for a set bit. The top bit marks a leaf, whose other bits are the slot.
-        @usableFromInline var low: UInt32
-        @usableFromInline var high: UInt32
-        @usableFromInline var bit: CriticalBit
+        var low: UInt32
+        var high: UInt32
+        var bit: CriticalBit
 
-        @inlinable init(low: UInt32, high: UInt32, bit: CriticalBit) {
+        init(low: UInt32, high: UInt32, bit: CriticalBit) {
             self.low = low
             self.high = high
             self.bit = bit
         }
     }
 
-    @usableFromInline static let leafFlag: UInt32 = 1 << 31
-    @usableFromInline var nodes = SlotPool<Node>()
-    @usableFromInline var root: UInt32 = 0
-    @usableFromInline var used = 0
+    static let leafFlag: UInt32 = 1 << 31
+    var nodes = SlotPool<Node>()
+    var root: UInt32 = 0
+    var used = 0
 
     /// Creates an empty index.
-    @inlinable public init() {}
+    init() {}
 
     /// The number of slots.
-    @inlinable public var count: Int { used }
+    var count: Int { used }
 
     /// The slot with the smallest key, or nil if the index is empty.
     /// - Complexity: O(depth).
-    @inlinable public var first: UInt32? {
+    var first: UInt32? {
         guard used > 0 else { return nil }
         var subtree = root
         while subtree & Self.leafFlag == 0 { subtree = nodes[subtree].low }
@@ -39,7 +41,7 @@
 
     /// The only slot whose key can equal the given key, or nil if the index is empty.
     /// - Complexity: O(depth): about 1.3 log₂ n for numeric keys, at most nine steps for each byte of the key.
-    @inlinable public func closest(to key: RawSpan) -> UInt32? {
+    func closest(to key: RawSpan) -> UInt32? {
         guard used > 0 else { return nil }
         var subtree = root
         while subtree & Self.leafFlag == 0 {
@@ -51,7 +53,7 @@
 
     /// Returns the path to the slot that ``closest(to:)`` returns, for ``insert(_:key:difference:at:)``.
     /// - Complexity: O(depth).
-    @inlinable public func path(to key: RawSpan) -> Path {
+    func path(to key: RawSpan) -> Path {
         var path = Path()
         guard used > 0 else { return path }
         var subtree = root
@@ -67,7 +69,7 @@
     /// Adds a slot. `path` is the path to its key, and the index must not have changed since. `difference` is the
     /// difference between its key and that of the path's slot, or nil if the index is empty.
     /// - Complexity: O(depth).
-    @inlinable public mutating func insert(
+    mutating func insert(
         _ slot: UInt32, key: RawSpan, difference: CriticalBit?, at path: borrowing Path
     ) {
         precondition(slot < Self.leafFlag, "slots have 31 bits")
@@ -104,7 +106,7 @@
     }
 
     /// Removes a slot. The slot must be in the index under this key.
-    @inlinable public mutating func remove(_ slot: UInt32, key: RawSpan) {
+    mutating func remove(_ slot: UInt32, key: RawSpan) {
         var grandparent: UInt32?
         var grandparentSide = false
         var parent: UInt32?
@@ -126,7 +128,7 @@
         replaceChild(of: grandparent, side: grandparentSide, with: sibling)
     }
 
-    @inlinable mutating func replaceChild(of parent: UInt32?, side: Bool, with subtree: UInt32) {
+    mutating func replaceChild(of parent: UInt32?, side: Bool, with subtree: UInt32) {
         guard let parent else {
             root = subtree
             return
@@ -137,16 +139,16 @@
 
 extension OrderedIndex {
     /// The nodes on the path to a slot. Invalid once the index has changed.
-    @frozen public struct Path: Sendable {
+    struct Path: Sendable {
         /// The first 64 nodes from the root. Few paths have more than 30.
-        @usableFromInline var nodes = InlineArray<64, UInt32>(repeating: 0)
-        @usableFromInline var count = 0
+        var nodes = InlineArray<64, UInt32>(repeating: 0)
+        var count = 0
         /// The slot at the end, or nil if the index is empty.
-        public var slot: UInt32?
+        var slot: UInt32?
 
-        @inlinable init() {}
+        init() {}
 
-        @inlinable mutating func add(_ node: UInt32) {
+        mutating func add(_ node: UInt32) {
             guard count < 64 else { return }
             nodes[count] = node
             count &+= 1
@@ -156,7 +158,7 @@ extension OrderedIndex {
 
 extension OrderedIndex {
     /// A position in an ordered traversal. Invalid once the index has changed.
-    public struct Cursor: Sendable {
+    struct Cursor: Sendable {
         /// The subtrees that remain, the next one last.
         var pending: [UInt32] = []
     }
@@ -165,7 +167,7 @@ extension OrderedIndex {
     /// false.
     ///
     /// `difference` is the difference between the given key and that of ``closest(to:)``, or nil if they are equal.
-    public func cursor(from key: RawSpan, strictly: Bool, difference: CriticalBit?) -> Cursor {
+    func cursor(from key: RawSpan, strictly: Bool, difference: CriticalBit?) -> Cursor {
         var cursor = Cursor()
         guard used > 0 else { return cursor }
         var subtree = root
@@ -188,7 +190,7 @@ extension OrderedIndex {
 
     /// Returns the next slot in order, or nil at the end.
     /// - Complexity: O(1) on average over a traversal.
-    public func next(_ cursor: inout Cursor) -> UInt32? {
+    func next(_ cursor: inout Cursor) -> UInt32? {
         guard var subtree = cursor.pending.popLast() else { return nil }
         while subtree & Self.leafFlag == 0 {
             let node = nodes[subtree]
@@ -196,41 +198,5 @@ extension OrderedIndex {
             subtree = node.low
         }
         return subtree & ~Self.leafFlag
-    }
-}
-
-/// The first bit in which two keys differ.
-///
-/// Each byte of a key counts as nine bits: one that says that the byte exists, then its eight bits from the highest. A
-/// prefix of a key therefore sorts before the key.
-@frozen public struct CriticalBit: BitwiseCopyable, Hashable, Sendable {
-    @usableFromInline let byte: UInt16
-    @usableFromInline let mask: UInt16
-
-    /// Returns the first difference between two keys, or nil if they are equal. Keys must be shorter than 65,536 bytes.
-    /// - Complexity: O(n).
-    @inlinable public init?(between left: RawSpan, and right: RawSpan) {
-        let shared = min(left.byteCount, right.byteCount)
-        precondition(max(left.byteCount, right.byteCount) <= UInt16.max, "keys have fewer than 65,536 bytes")
-        var offset = 0
-        while offset &+ 8 <= shared, left.word(at: offset) == right.word(at: offset) { offset &+= 8 }
-        while offset < shared, left[offset] == right[offset] { offset &+= 1 }
-        if offset == left.byteCount, offset == right.byteCount { return nil }
-        let difference = Self.symbol(left, offset) ^ Self.symbol(right, offset)
-        byte = UInt16(truncatingIfNeeded: offset)
-        mask = 1 << UInt16(truncatingIfNeeded: 15 &- difference.leadingZeroBitCount)
-    }
-
-    /// Returns whether the bit is set in a key.
-    @inlinable public func isSet(in key: RawSpan) -> Bool {
-        Self.symbol(key, Int(byte)) & mask != 0
-    }
-
-    @inlinable func precedes(_ other: CriticalBit) -> Bool {
-        byte != other.byte ? byte < other.byte : mask > other.mask
-    }
-
-    @inlinable static func symbol(_ key: RawSpan, _ offset: Int) -> UInt16 {
-        offset < key.byteCount ? 0x100 | UInt16(key[offset]) : 0
     }
 }

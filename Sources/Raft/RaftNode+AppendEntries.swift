@@ -23,19 +23,10 @@ extension RaftNode {
         observeTerm(request.term)
         guard !role.isLeader, termLeader == nil || termLeader == request.sender else { return dropInvalidMessage() }
         recordLeaderContact(request.sender)
-        #if PLANTED_BUGS
-        if planted(.commitBeforeCompared) { commitUnmatchedEntries(for: request, into: &effects) }
-        #endif
         guard checkPreviousEntry(of: request, into: &effects) else { return }
-        #if PLANTED_BUGS
-        if planted(.truncateOnAnyAppend) { truncateWithoutConflict(for: request) }
-        #endif
         guard appendMissingEntries(entries, from: request.sender) else { return dropInvalidMessage() }
         let matchIndex = entries.headers.last?.index ?? request.previousIndex
         role.followerState?.leader?.recordMatch(through: matchIndex, round: request.round)
-        #if PLANTED_BUGS
-        if planted(.heartbeatCommitsAll), entries.isEmpty { commitUnmatchedEntries(for: request, into: &effects) }
-        #endif
         // Entries after the match index may be a former leader's, so they are not committed yet (trap 13).
         if request.commitIndex > matchIndex { marks.hit(.commitIndexLimitedToMatch) }
         advanceCommitIndex(to: min(request.commitIndex, matchIndex), into: &effects)
@@ -73,9 +64,6 @@ extension RaftNode {
         of request: AppendEntriesRequest, into effects: inout [RaftEffect]
     ) -> Bool {
         let previous = request.previousIndex
-        #if PLANTED_BUGS
-        if planted(.prevBelowStartIsConflict), previous < log.releasedIndex { truncateLog(after: commitIndex) }
-        #endif
         // Compacted entries are committed, so every leader has them. Their terms are unknown here, which is no conflict
         // (trap 12).
         if previous < log.compactedPosition.index { return true }
@@ -112,9 +100,6 @@ extension RaftNode {
                     recordDivergence(at: header.index, leaderTerm: header.term, from: leader)
                     return false
                 }
-                #if PLANTED_BUGS
-                if planted(.conflictNotTruncated) { continue }
-                #endif
                 truncateLog(after: header.index.previous)
             }
             let payload = entries.payload(at: offset)
@@ -133,9 +118,6 @@ extension RaftNode {
     /// Nothing is acknowledged before the current term is durable: a crash would forget the term, and with it the reason
     /// to reject an older leader (trap 6).
     mutating func sendAppendEntriesResponse(into effects: inout [RaftEffect]) {
-        #if PLANTED_BUGS
-        if acknowledgeWithPlantedBug(into: &effects) { return }
-        #endif
         guard let leader = role.followerState?.leader else { return }
         // The snapshot that replaced the log is durable, but the record that installs it is not.
         guard !persistQueue.isResetPending else { return }

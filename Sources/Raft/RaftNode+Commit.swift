@@ -16,9 +16,6 @@ extension RaftNode {
     /// leader counts itself only as far as its own log is durable (trap 19).
     mutating func commitReplicatedEntries(into effects: inout [RaftEffect]) {
         recordFirstStored()
-        #if PLANTED_BUGS
-        if commitWithPlantedBug(into: &effects) { return }
-        #endif
         guard
             let replicated = role.leaderState?.replicatedIndex(membership, id: id, durable: persistQueue.durableIndex)
         else { return }

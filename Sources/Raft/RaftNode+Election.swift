@@ -57,9 +57,6 @@ extension RaftNode {
             resetElectionTimer()
             return
         }
-        #if PLANTED_BUGS
-        if planted(.noPreVote) { return becomeCandidate(isTransfer: false) }
-        #endif
         startPreVote(into: &effects)
     }
 
@@ -151,9 +148,6 @@ extension RaftNode {
         guard case .preCandidate(let election) = role else { return }
         switch election.tally(membership) {
         case .won:
-            #if PLANTED_BUGS
-            if planted(.ownVoteBeforeDurable), canCampaign { return campaignBeforeVoteIsDurable(into: &effects) }
-            #endif
             if canCampaign { becomeCandidate(isTransfer: false) }
         case .lost: stepDown()
         case .undecided: break

@@ -10,9 +10,7 @@ extension RaftNode {
         into effects: inout [RaftEffect]
     ) {
         guard sender != id else { return dropInvalidMessage() }
-        if isRemoved(sender), !isRemovalIgnored {
-            return handleMessageOfRemovedNode(message, from: sender, into: &effects)
-        }
+        if isRemoved(sender) { return handleMessageOfRemovedNode(message, from: sender, into: &effects) }
         let term = message.term
         switch message.body {
         case .requestPreVote(let lastIndex, let lastTerm):
@@ -37,15 +35,6 @@ extension RaftNode {
         case .removalNotice(let index, let indexTerm):
             handleRemovalNotice(index: index, indexTerm: indexTerm, in: term, into: &effects)
         }
-    }
-
-    /// Whether a planted bug lets removed nodes take part.
-    private var isRemovalIgnored: Bool {
-        #if PLANTED_BUGS
-        return planted(.removedNodeTrusted)
-        #else
-        return false
-        #endif
     }
 
     /// Counts and drops a message that no correct peer sends. Input from peers never traps.

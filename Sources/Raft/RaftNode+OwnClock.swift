@@ -34,9 +34,6 @@ extension RaftNode {
     mutating func handleClockOutlier(into effects: inout [RaftEffect]) -> Bool {
         guard isClockOutlier, now >= ownClock.nextStepDownAt, let leader = role.leaderState, leader.transfer == nil
         else { return false }
-        #if PLANTED_BUGS
-        if planted(.deviatingClockKeepsLeading) { return false }
-        #endif
         ownClock.nextStepDownAt = now + configuration.clockStepDownInterval
         marks.hit(.yieldedForClock)
         let target = mostCaughtUpVoter(leader) {

@@ -33,9 +33,6 @@ extension RaftNode {
     /// Gives up the leadership if it is stalled.
     /// - Returns: Whether the node has stepped down.
     mutating func checkForStall(into effects: inout [RaftEffect]) -> Bool {
-        #if PLANTED_BUGS
-        if checkForStallWithPlantedBug(into: &effects) { return false }
-        #endif
         updateAwaitedEntry()
         guard !isTransferring else { return false }
         guard let awaited = role.leaderState?.awaited else { return stepDownIfPeersWaitForDisk() }

@@ -59,9 +59,6 @@ extension RaftNode {
 
     /// Becomes a follower without a leader, in the same term. The vote stays (trap 4).
     mutating func stepDown() {
-        #if PLANTED_BUGS
-        if planted(.voteClearedByStepDown) { votedFor = nil }
-        #endif
         role = .follower(FollowerState())
         resetElectionTimer()
     }

@@ -16,11 +16,6 @@ extension RaftNode {
         let transfer = LeaderState.Transfer(target: target, cause: cause, deadline: now + responseTimeout)
         marks.hit(.transferBegun)
         role.updateLeaderState { $0.transfer = transfer }
-        #if PLANTED_BUGS
-        if planted(.transferNeverEnds) || planted(.transferToAnyoneNeverEnds) {
-            role.updateLeaderState { $0.transfer?.deadline = .never }
-        }
-        #endif
         sendTimeoutNowIfReady(into: &effects)
     }
 
@@ -45,9 +40,6 @@ extension RaftNode {
     /// The voter with the greatest match index, among the eligible ones. Among equals, the one that responded
     /// to the latest round.
     func mostCaughtUpVoter(_ leader: LeaderState, where isEligible: (Progress) -> Bool = { _ in true }) -> NodeID? {
-        #if PLANTED_BUGS
-        if planted(.transferToAnyoneNeverEnds) { return leader.peers.first?.id }
-        #endif
         var best: Progress?
         for peer in leader.peers
         where membership.voters.contains(peer.id) && isEligible(peer) {

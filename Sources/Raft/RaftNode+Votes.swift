@@ -4,10 +4,6 @@ extension RaftNode {
     /// Whether a candidate's log is at least as up to date as this one: its last term is greater, or that term is equal
     /// and its last index is not lower (thesis §3.6.1).
     func isUpToDate(lastIndex: LogIndex, lastTerm: Term) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.voteLogCheckMissing) { return true }
-        if planted(.lengthBeforeTerm) { return (lastIndex, lastTerm) >= (log.lastIndex, log.lastTerm) }
-        #endif
         return (lastTerm, lastIndex) >= (log.lastTerm, log.lastIndex)
     }
 
@@ -64,10 +60,6 @@ extension RaftNode {
     mutating func countPreVote(
         in answered: Term, granted: Bool, from sender: NodeID, into effects: inout [RaftEffect]
     ) {
-        #if PLANTED_BUGS
-        if planted(.refusalTeachesNoTerm), !granted, answered > term { return }
-        if planted(.preVoteCountsAsVote), granted, countPreVoteAsVote(from: sender) { return }
-        #endif
         if !granted, answered > term {
             marks.hit(.termLearnedFromRefusal)
             observeTerm(answered)
@@ -106,9 +98,6 @@ extension RaftNode {
             votedFor = sender
             resetElectionTimer()
         }
-        #if PLANTED_BUGS
-        if planted(.voteBeforeDurable) { return send(.voteResponse(granted: true), to: sender, into: &effects) }
-        #endif
         if isVoteDurable(for: sender) {
             send(.voteResponse(granted: true), to: sender, into: &effects)
         } else {
@@ -120,9 +109,6 @@ extension RaftNode {
 
     /// Counts a vote for this candidate.
     mutating func countVote(in answered: Term, granted: Bool, from sender: NodeID, now: TimeReading) {
-        #if PLANTED_BUGS
-        if planted(.refusalTeachesNoTerm), !granted, answered > term { return }
-        #endif
         observeTerm(answered)
         if case .candidate(let election) = role, answered == term, let requestedAt = election.requestedAt {
             adaptiveTimeout.recordDelay(self.now - requestedAt, at: self.now)

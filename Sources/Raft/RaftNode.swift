@@ -132,12 +132,6 @@ public struct RaftNode: Sendable {
     public mutating func propose(_ kind: EntryKind, payload: RawSpan, now: TimeReading) -> ProposalResult {
         precondition(kind != .membership, "memberships are proposed with proposeMembershipChange")
         advanceClock(to: now)
-        #if PLANTED_BUGS
-        if planted(.deposedLeaderPulse), kind == .empty, role.followerState != nil {
-            appendAsLeader(kind, payload: payload, logTime: log.lastLogTime, wallTime: now.wall)
-            return .appended(log.lastIndex, term)
-        }
-        #endif
         guard let logTime = leaderLogTime else { return .notLeader }
         guard !isTransferring else {
             marks.hit(.proposalRefusedDuringTransfer)
@@ -203,12 +197,6 @@ extension RaftNode {
     /// The membership in effect: the newest in the log, committed or not.
     public var membership: Membership {
         _read {
-            #if PLANTED_BUGS
-            if planted(.membershipAtCommit) {
-                yield memberships.version(at: commitIndex)?.membership ?? memberships.current
-                return
-            }
-            #endif
             yield memberships.current
         }
     }
@@ -228,9 +216,6 @@ extension RaftNode {
     }
     /// Whether this leader has committed an entry of its own term. Only then may it serve reads (trap 20).
     public var hasCommittedInTerm: Bool {
-        #if PLANTED_BUGS
-        if planted(.readBeforeOwnCommit) { return isLeader }
-        #endif
         guard let start = role.leaderState?.termStartIndex else { return false }
         return commitIndex >= start
     }

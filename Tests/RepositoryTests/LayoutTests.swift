@@ -37,6 +37,13 @@ struct LayoutTests {
         #expect(try Code(path: "Package.swift").locations(matching: #"\.package\("#) == [])
     }
 
+    /// They belong in `Simulation/Planted`.
+    @Test func productionCodeContainsNoPlantedBugs() throws {
+        for file in try Self.files(below: ["Sources"]) + ["Package.swift"] {
+            #expect(try !Repository.text(file).lowercased().contains("planted"), "\(file)")
+        }
+    }
+
     @Test func productionCodeDoesNotImportFoundation() throws {
         for file in try Self.files(below: ["Sources"]) {
             let found = try Code(path: file).locations(matching: #"\bimport (Foundation|Dispatch)"#)

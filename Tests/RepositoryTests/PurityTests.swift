@@ -19,8 +19,6 @@ struct PurityTests {
 
     /// Justified exceptions: the reasons above that do not apply to a file.
     static let exceptions: [String: Set<String>] = [
-        // The variable only exists in the special build with planted bugs: see `PlantedBugTests`.
-        "Sources/LeaseholdBase/Planted/PlantedBugs.swift": ["shares state", "a static that varies"],
         // Copies share memory that does not change while it is shared.
         "Sources/LeaseholdBase/Collections/PagedMemory.swift": ["shares state"],
     ]

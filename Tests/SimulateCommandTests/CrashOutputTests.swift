@@ -26,6 +26,16 @@ final class CrashOutputTests: XCTestCase {
             ])
     }
 
+    func testFailedAssertionIsReported() {
+        let text = """
+            LeaseholdClientCore/RequestTable.swift:9: Assertion failed: only a ready request is sent
+            1 [ra] 0x000055cf0c3b722d send() + 12 in simulate at /a/RequestTable.swift:9:9
+            """
+        XCTAssertEqual(
+            CrashOutput.summarize(text).first,
+            "LeaseholdClientCore/RequestTable.swift:9: Assertion failed: only a ready request is sent")
+    }
+
     func testLastLinesAreKeptWithoutBacktrace() {
         let lines = (1...50).map { "line \($0)" }
         XCTAssertEqual(CrashOutput.summarize(lines.joined(separator: "\n")), Array(lines.suffix(10)))

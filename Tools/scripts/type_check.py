@@ -26,7 +26,7 @@ def read_package(work):
     return json.loads(subprocess.check_output(["swift", "package", "--scratch-path", work / "package", "dump-package"], cwd=TOP))
 
 
-def check(package, targets, frontend, work):
+def check(package, targets, frontend, work, top=TOP):
     """Checks targets in their order, and exits at the first error. `frontend` is the command of the compiler's front end."""
     modules = work / "modules"
     modules.mkdir()
@@ -34,7 +34,7 @@ def check(package, targets, frontend, work):
     common = [*frontend, "-I", modules, "-swift-version", "6", "-parse-as-library", "-package-name", package["name"]]
     for target in targets:
         name = target["name"]
-        if not (files := sorted((TOP / target.get("path", f"Sources/{name}")).rglob("*.swift"))):
+        if not (files := sorted((top / target.get("path", f"Sources/{name}")).rglob("*.swift"))):
             continue
         print(name, flush=True)
         command = [*common, "-module-name", name, *files]

@@ -80,9 +80,6 @@ extension World {
         case .pause, .clientPause:
             for index in processIndices {
                 pause(processes[index], for: duration(of: fault))
-                #if PLANTED_BUGS
-                if planted(.validityIgnoresSuspension), index >= nodes.count { processes[index].clock.suspend(at: now) }
-                #endif
             }
         case .suspension, .clientSuspension:
             for index in processIndices {
@@ -213,9 +210,6 @@ extension World {
             if fault.disturbsClock { markClockRight(of: index) }
             switch fault.kind {
             case .slowness: process.slowness = max(0, process.slowness - fault.strength * 1_000)
-            #if PLANTED_BUGS
-            case .clientPause where planted(.validityIgnoresSuspension): process.clock.resume(at: now)
-            #endif
             case .suspension, .clientSuspension:
                 process.clock.resume(at: now)
                 process.suspensionCount = max(0, process.suspensionCount - 1)

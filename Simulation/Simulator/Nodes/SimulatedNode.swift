@@ -221,14 +221,6 @@ package final class SimulatedNode: SimulatedProcess {
         // Read the clock after the bytes arrived, so that a timestamp is never older than its input.
         let now = reading(at: world.now)
         turnStartedAt = now.monotonic
-        #if PLANTED_BUGS
-        if planted(.stampFromFirstReading), let first = firstReading {
-            for input in inputs { handleInput(input, first, world) }
-            world.clusterOperator?.deliverRequests(to: self, now: first)
-            deliverCompletions(first)
-            return endTurn(first, world)
-        }
-        #endif
         for input in inputs { handleInput(input, now, world) }
         world.clusterOperator?.deliverRequests(to: self, now: now)
         // Results of disk threads come last in a turn.

@@ -59,10 +59,6 @@ package class SimulatedProcess {
     var turnCount: UInt64 = 0
     /// Its clocks.
     var clock: SimulatedClock
-    #if PLANTED_BUGS
-    /// The clock reading when its turn was scheduled.
-    var firstReading: TimeReading?
-    #endif
 
     init(processIndex: Int, label: String, clock: SimulatedClock) {
         self.processIndex = processIndex

@@ -394,9 +394,6 @@ package final class World {
     func scheduleTurn(_ process: SimulatedProcess) {
         guard !process.isTurnScheduled else { return }
         process.turnCount += 1
-        #if PLANTED_BUGS
-        process.firstReading = process.reading(at: now)
-        #endif
         let most = UInt64(plan.process.turnDelayAtMost + process.slowness) * 1_000 + 1
         let delay = choices.below(most, .turn, process.processIndex, process.choiceKey, process.turnCount)
         enqueueTurn(of: process, at: max(now, process.pausedUntil, process.busyUntil) + delay)

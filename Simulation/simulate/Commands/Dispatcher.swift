@@ -35,7 +35,7 @@ package struct Dispatcher: Sendable {
     package func parse(_ line: [String]) throws(CommandError) -> Program.Action {
         #if !PLANTED_BUGS
         if line.first != "mutants", line.contains(where: { $0 == "--bug" || $0.hasPrefix("--bug=") }) {
-            throw CommandError("--bug needs another build: " + Subcommand.plantedBuild)
+            throw CommandError("--bug needs another build; give the same arguments to Tools/scripts/simulate")
         }
         #endif
         return try program.parse(line)

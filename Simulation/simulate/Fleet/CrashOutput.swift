@@ -8,10 +8,15 @@ package enum CrashOutput {
     /// The most important lines.
     package static func summarize(_ text: String, maxLines most: Int = 10) -> [String] {
         let lines = text.split(separator: "\n").map { String($0.drop { $0 == " " }) }.filter { !$0.isEmpty }
-        let messages = lines.filter { $0.contains("Fatal error") || $0.hasPrefix("*** Program crashed") }
+        let messages = lines.filter { isTrapMessage($0) || $0.hasPrefix("*** Program crashed") }
         let frames = lines.compactMap(frame)
         guard !frames.isEmpty else { return Array(lines.suffix(most)) }
         return Array((messages.suffix(2) + frames).prefix(most))
+    }
+
+    /// Whether a line is the message of a trap, such as `Raft/RaftNode.swift:9: Assertion failed: no leader`.
+    static func isTrapMessage(_ line: String) -> Bool {
+        ["Fatal error", "Assertion failed", "Precondition failed"].contains { line.contains($0) }
     }
 
     /// The function and location in a line such as `3 [ra] 0x000055cf0c3b722d run(_:) + 12 in simulate at

@@ -15,7 +15,7 @@ struct MutantSearch: Sendable {
     /// A seed that failed in an unexpected way: another property, a trap or a timeout. It does not count as found.
     struct Stray: Sendable {
         var seed: UInt64
-        var profile: String
+        var profile: Profile
         /// The violated property, or nil for other failures.
         var property: Property?
         var what: String
@@ -41,7 +41,7 @@ struct MutantSearch: Sendable {
     var controlFailures: [String] = []
 
     /// The last started seed and its profile.
-    var last: (seed: UInt64, profile: String) {
+    var last: (seed: UInt64, profile: Profile) {
         let offset = max(0, taken - 1)
         let profiles = bug.trial.profiles
         return (from + UInt64(offset), profiles[offset % profiles.count])
@@ -129,8 +129,8 @@ struct MutantHunt {
             let isControl = searches[index].suspicion != nil
             if !isControl { searches[index].taken += 1 }
             searches[index].isUnderWay = true
-            let (seed, name) = searches[index].last
-            var job = Job(number: index, seed: seed, profile: Profile(rawValue: name) ?? .swarm)
+            let (seed, profile) = searches[index].last
+            var job = Job(number: index, seed: seed, profile: profile)
             job.plan = searches[index].bug.script(job.resolvedPlan)
             job.bug = isControl ? nil : searches[index].bug.rawValue
             return job
@@ -162,7 +162,7 @@ struct MutantHunt {
     private static func failure(of ending: JobResult) -> (property: Property?, what: String)? {
         switch ending {
         case .crashed(let status, let errorLines):
-            let errorText = errorLines.first { $0.contains("atal error") } ?? errorLines.last ?? ""
+            let errorText = errorLines.first(where: CrashOutput.isTrapMessage) ?? errorLines.last ?? ""
             return (nil, "crash, \(status): \(errorText)")
         case .timedOut: return (nil, "timeout")
         case .answered(let result):

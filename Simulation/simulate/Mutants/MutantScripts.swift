@@ -7,7 +7,7 @@ extension PlantedBug {
     /// Changes the plan of a seed so that it triggers this bug. Returns nil if random plans trigger it often enough.
     func script(_ plan: Plan) -> Plan? {
         switch self {
-        case .readIDReused: Self.delayedResponses(plan)
+        case .readIdReused: Self.delayedResponses(plan)
         case .tiesByInsertion: Self.equalDeadlines(plan)
         case .transferNeverEnds: Self.lostTransfer(plan)
         case .deviatingClockKeepsLeading: Self.deviatingClock(plan)

@@ -60,7 +60,7 @@ struct MutantTable {
     static func description(of bug: PlantedBug) -> String {
         let trial = bug.trial
         let properties = list(trial.properties)
-        let profiles = trial.profiles.joined(separator: ", ")
+        let profiles = trial.profiles.map(\.rawValue).joined(separator: ", ")
         return "\(bug.rawValue): \(trial.summary) (property \(properties); \(profiles); \(trial.seeds) seeds)"
     }
 }

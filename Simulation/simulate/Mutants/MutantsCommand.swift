@@ -18,8 +18,7 @@ extension Subcommand {
         ],
         summary: "Searches for every planted bug and prints how many seeds it took to find it.",
         details: """
-            The bugs exist only in a special build:
-              \(recipe.joined(separator: "\n  "))
+            The bugs exist only in a special build, which Tools/scripts/simulate makes for this command and for --bug.
             A bug is found when one of its expected properties is violated, and the same seed passes without the
             bug. Other failures are listed but do not count. The exit status is 10 if a bug was missed in a round,
             or if a seed fails without a bug, and 130 after Ctrl-C. The first seeds of two rounds are a million apart.
@@ -32,17 +31,9 @@ extension Subcommand {
         #if PLANTED_BUGS
         return try hunt(arguments)
         #else
-        throw CommandError("this build contains no planted bugs; create one that does: " + plantedBuild)
+        throw CommandError("this build contains no planted bugs; run Tools/scripts/simulate mutants")
         #endif
     }
-
-    /// The commands that build it, on separate lines.
-    static let plantedBuild = "\n  " + recipe.joined(separator: "\n  ")
-
-    private static let recipe = [
-        "swift build -c release --product simulate -Xswiftc -DPLANTED_BUGS --scratch-path .build/planted",
-        ".build/planted/release/simulate mutants",
-    ]
 }
 
 #if PLANTED_BUGS

@@ -92,9 +92,6 @@ package struct PartitionAssignment: Sendable {
     private mutating func fill(_ shares: [Int], owners: [Int?]) {
         var room = shares
         for (partition, owner) in owners.enumerated() where declineCounts[partition] == 0 {
-            #if PLANTED_BUGS
-            if planted(.assignmentIgnoresOwners) { break }
-            #endif
             guard let owner, room[owner] > 0 else { continue }
             room[owner] -= 1
             targets[partition] = owner

@@ -35,9 +35,6 @@ package enum RollCall {
         // Silent workers before the first active one block nobody. Otherwise a group could have no active worker.
         var earliestRenewal = LogTime.never
         return workers.map { worker in
-            #if PLANTED_BUGS
-            if planted(.rollCallSkipped) { return .active }
-            #endif
             let isSilent = worker.renewedAt < lastTimedOutJoin
             let isWaiting = earliestRenewal < worker.joinedAt
             if !isSilent || earliestRenewal != .never { earliestRenewal = min(earliestRenewal, worker.renewedAt) }

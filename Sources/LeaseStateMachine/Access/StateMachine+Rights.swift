@@ -103,9 +103,6 @@ extension StateMachine {
     /// Whether the owner of a waiting claim has lost the right to hold the lease, or its credential.
     /// - Complexity: O(1) if there have never been rules, blocks or credentials.
     func mayNotBeGranted(_ slot: ClaimSlot) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.waiterWithoutRightGranted) { return false }
-        #endif
         return hasLostRight(slot) || hasEndedCredential(slot)
     }
 
@@ -114,15 +111,6 @@ extension StateMachine {
     func hasEndedCredential(_ slot: ClaimSlot, for time: Nanoseconds = .zero) -> Bool {
         let id = claimStore.details(ofClaim: slot).credential
         return id.rawValue > 0 && credentials[id].map { $0.expiresAt + time <= wallTime } ?? true
-    }
-
-    /// Whether a planted bug lets this node apply commands without checking their rights.
-    var skipsAuthorization: Bool {
-        #if PLANTED_BUGS
-        return planted(.applyTrustsValidation) || planted(.rightsDependOnNode) && plantedBugState.claimLimit == 1
-        #else
-        return false
-        #endif
     }
 
     mutating func changeRights(_ change: borrowing RightsChangeView, into output: inout ApplyOutput) -> Outcome {

@@ -74,10 +74,6 @@ package struct StateMachine: Sendable {
     /// By how much the hashes of the items in the last snapshot differ from the ``digest``. Unless it is zero, memory was
     /// damaged, and that snapshot cannot be loaded. Not part of the replicated state.
     package internal(set) var snapshotDigestError: UInt128 = 0
-    #if PLANTED_BUGS
-    /// Inputs for planted bugs.
-    package var plantedBugState = PlantedBugState()
-    #endif
     /// Not part of the replicated state.
     var entryState = EntryState()
     /// The highest command level that this node supports. It is not part of the state, and only decides whether an
@@ -210,10 +206,6 @@ package struct StateMachine: Sendable {
         appliedIndex = stamp.index
         logTime = max(logTime, stamp.logTime)
         wallTime = stamp.wallTime
-        #if PLANTED_BUGS
-        plantedBugState.wall = stamp.wallTime
-        if let own = plantedBugState.time(of: stamp) { logTime = max(logTime, own) }
-        #endif
         retentionFloor = max(retentionFloor, logTime - settings.retention)
         if claimStore.pauseStore.nextEnd <= logTime, hasTimedPauses { endDuePauses(into: &output) }
         entryState.reset(isAnythingDue: claimStore.firstDue(at: logTime) != nil)
@@ -249,7 +241,7 @@ package struct StateMachine: Sendable {
             changed = try changes.applied(to: settings, knownLevel: knownLevel)
         }
         if let error = command.validationError(under: settings, knownLevel: knownLevel) { return .refused(error) }
-        if !skipsAuthorization, let error = authorizationError(for: command) {
+        if let error = authorizationError(for: command) {
             marks.hit(.commandDenied)
             return .refused(error)
         }
@@ -282,9 +274,6 @@ package struct StateMachine: Sendable {
     }
 
     private mutating func recordOutcome(_ outcome: Outcome, of command: borrowing CommandView, owner: InstanceSlot) {
-        #if PLANTED_BUGS
-        if planted(.retryAppliedTwice) { return }
-        #endif
         if case .refused(let error) = outcome, error.isAttemptSpecific { return }
         if case .acquired(let claim, _) = outcome {
             requestStore.add(

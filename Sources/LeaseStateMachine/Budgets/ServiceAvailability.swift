@@ -27,9 +27,6 @@ extension PackedBudgetRule {
     /// Whether one more member may go down.
     func allowsDisruption(of service: ServiceAvailability) -> Bool {
         guard service.isCertain, service.expected > 0 else { return false }
-        #if PLANTED_BUGS
-        if planted(.budgetIgnored) { return true }
-        #endif
         let amount = UInt64(amount)
         return switch kind {
         case .maxUnavailableCount: service.unavailable < amount

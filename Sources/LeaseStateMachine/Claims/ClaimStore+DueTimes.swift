@@ -3,14 +3,6 @@ internal import LeaseholdBase
 
 /// Due times of claims.
 extension ClaimStore {
-    /// Orders claims with the same due time.
-    static func tieBreaker(of id: ClaimID) -> UInt64 {
-        #if PLANTED_BUGS
-        if planted(.tiesByInsertion) { return 0 }
-        #endif
-        return id.rawValue
-    }
-
     /// When an entry must process a claim: at its deadline, at the end of its wait or lock-delay, or immediately (zero)
     /// if it is the first waiter and a slot is free.
     func dueTime(of slot: ClaimSlot) -> LogTime {
@@ -23,9 +15,6 @@ extension ClaimStore {
     func expirationTime(of slot: ClaimSlot) -> LogTime {
         let claim = claims[slot]
         guard claim.phase == .waiting else { return claim.deadline }
-        #if PLANTED_BUGS
-        if keepsExpiredWaiter(slot) { return .never }
-        #endif
         return claim.details == .none ? claim.deadline : min(claim.deadline, details[claim.details].waitDeadline)
     }
 

@@ -84,7 +84,7 @@ extension ClaimStore {
                 violations.append("claim \(row.id) is not found by its request")
             }
             if let entry = dueHeap.entry(of: next) {
-                if entry.key > dueTime(of: next).rawValue || entry.tie != Self.tieBreaker(of: row.id) {
+                if entry.key > dueTime(of: next).rawValue || entry.tie != row.id.rawValue {
                     violations.append("claim \(row.id) would be due too late or in the wrong order")
                 }
             } else {

@@ -98,15 +98,13 @@ struct ClaimStore: Sendable {
 
     /// Finds the live claim that a request made on a lease. Returns the oldest one if a client has reused the sequence
     /// number after the request was removed.
-    func claim(
-        of request: RequestID, inLease lease: LeaseSlot, identity: RawSpan, ofAnyIdentity: Bool = false
-    ) -> ClaimID? {
+    func claim(of request: RequestID, inLease lease: LeaseSlot, identity: RawSpan) -> ClaimID? {
         var oldest: ClaimID?
         var probe = claimByRequest.probe(hash(request.instance.rawValue, request.sequence.rawValue))
         while let slot = claimByRequest.next(&probe) {
             let claim = claims[slot]
             guard claim.request == request, claim.lease == lease,
-                ofAnyIdentity || self.identity(ofClaim: slot).hasSameBytes(as: identity)
+                self.identity(ofClaim: slot).hasSameBytes(as: identity)
             else { continue }
             oldest = min(oldest ?? claim.id, claim.id)
         }
@@ -200,7 +198,7 @@ struct ClaimStore: Sendable {
         }
         recordUsage(of: claim, count: 1, bytes: weight(of: claim))
         let time = dueTime(of: slot)
-        dueHeap.insert(slot, key: time.rawValue, tie: Self.tieBreaker(of: claim.id))
+        dueHeap.insert(slot, key: time.rawValue, tie: claim.id.rawValue)
         recordDueTime(time, onLease: lease)
         digest &+= hashOfClaim(slot) &+ hashOfValue(slot) &+ hashOfDetails(slot)
         digest &+= Self.hash(of: claim.id, deadline: claim.deadline)

@@ -93,9 +93,6 @@ extension StateMachine {
             }
             if claimStore[.waiting, lease].count > 0 {
                 guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else {
-                    #if PLANTED_BUGS
-                    if planted(.readerOvertakesWriter), !hasGrantedWaiter(ofLease: lease) { return nil }
-                    #endif
                     marks.hit(.blockedBySmallerWaiter)
                     return .held
                 }
@@ -150,9 +147,6 @@ extension StateMachine {
         if let worker = command.worker { details.worker = worker }
         if isGranted {
             claim.token = FencingToken(appliedIndex.rawValue)
-            #if PLANTED_BUGS
-            if let token = plantedToken() { claim.token = token }
-            #endif
             claim.grantedAt = logTime
             claim.grantedAtWallTime = wallTime
         } else {

@@ -47,9 +47,6 @@ extension StateMachine {
         _ item: borrowing RenewalView, at candidate: ClaimSlot, into output: inout ApplyOutput
     ) -> ClaimStatus {
         let found = claimStore.isActive(item.claimID, atSlot: candidate) ? candidate : claimStore.claim(item.claimID)
-        #if PLANTED_BUGS
-        if let status = renewWithPlantedBug(item, found) { return status }
-        #endif
         if let found, entryState.isAnythingDue, !reserveExpirationWork(forRenewalOf: found) {
             marks.hit(.renewalLeftExpirations)
             guard claimStore.matches(found, name: item.name, identity: item.identity) else { return .unknown }
@@ -96,9 +93,6 @@ extension StateMachine {
     /// Whether an administrator has ended the claim, so that it cannot be extended.
     private mutating func hasForcedEnd(_ slot: ClaimSlot) -> Bool {
         guard claimStore.forcedEndReason(ofClaim: slot) != nil else { return false }
-        #if PLANTED_BUGS
-        if planted(.revokedRenewed) { return false }
-        #endif
         marks.hit(.renewalOfEnding)
         return true
     }
@@ -116,9 +110,6 @@ extension StateMachine {
     mutating func release(
         _ claim: borrowing ClaimView, by identity: RawSpan, into output: inout ApplyOutput
     ) -> Outcome {
-        #if PLANTED_BUGS
-        if let outcome = releaseWithPlantedBug(claim, by: identity, into: &output) { return outcome }
-        #endif
         let id = claim.id
         if let slot = findLiveClaim(id, name: claim.name, identity: identity, into: &output) {
             entryState.releasedClaim = id
@@ -168,10 +159,10 @@ extension StateMachine {
     /// Cancels an acquire. Finds it by its request ID, first among the stored requests and then among the claims of the
     /// named lease. If the acquire may still arrive, stores the cancel so that the acquire has no effect. Acquires of
     /// other identities are not found.
-    mutating func cancel(_ command: borrowing CancelView, by sender: RawSpan, into output: inout ApplyOutput) -> Outcome
-    {
+    mutating func cancel(
+        _ command: borrowing CancelView, by identity: RawSpan, into output: inout ApplyOutput
+    ) -> Outcome {
         let target = command.target
-        let identity = separatesRequestsByIdentity ? sender : RawSpan()
         let instance = requestStore.instance(target.instance, of: identity)
         if let instance, let request = requestStore.request(target.sequence, of: instance) {
             let row = requestStore.requests[request]
@@ -180,14 +171,13 @@ extension StateMachine {
             case .answered: return .cancelled(.nothing)
             case .acquired where command.nonce != 0 && (row.contentHash ^ command.nonce) & 0xFFFF_FFFF != 0:
                 return .cancelled(.nothing)
-            case .acquired: return cancel(row.claimID, named: command.name, by: sender, into: &output)
+            case .acquired: return cancel(row.claimID, named: command.name, by: identity, into: &output)
             }
         }
         if command.nonce == 0, let lease = claimStore.lease(named: command.name),
-            let claim = claimStore.claim(
-                of: target, inLease: lease, identity: identity, ofAnyIdentity: !separatesRequestsByIdentity)
+            let claim = claimStore.claim(of: target, inLease: lease, identity: identity)
         {
-            return cancel(claim, named: command.name, by: sender, into: &output)
+            return cancel(claim, named: command.name, by: identity, into: &output)
         }
         if let instance {
             let lowestUnanswered = requestStore.instances[instance].lowestUnanswered
@@ -202,9 +192,6 @@ extension StateMachine {
         guard instance.map({ hasRoomForRequest(target.sequence, of: $0) }) ?? true,
             hasRoomToRemember(for: identity, isNewInstance: instance == nil, within: .reserve)
         else { return refuseOverloaded() }
-        #if PLANTED_BUGS
-        if planted(.cancelForgotten) { return .cancelled(.remembered) }
-        #endif
         marks.hit(.cancelRecorded)
         let owner = instance ?? requestStore.addInstance(target.instance, of: identity, at: logTime)
         requestStore.recordContact(with: owner, at: logTime)

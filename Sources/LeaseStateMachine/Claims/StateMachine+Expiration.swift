@@ -21,9 +21,6 @@ extension StateMachine {
             endKeys(ofSession: claim.id, into: &output)
         }
         if claim.phase == .waiting { entryState.lastCountedWaiter = nil }
-        #if PLANTED_BUGS
-        let skippingLockDelay = skippingLockDelay || planted(.lockDelayIgnored)
-        #endif
         if claim.phase == .holding, reason.appliesLockDelay, !skippingLockDelay {
             let end = min(claim.deadline, logTime) + claimStore.details(ofClaim: slot).lockDelay
             if end > logTime {
@@ -46,9 +43,6 @@ extension StateMachine {
     /// Ends an expired claim, with the administrator's reason if there is one. A waiter that only reached the end of
     /// its wait is cancelled.
     mutating func endExpiredClaim(_ slot: ClaimSlot, into output: inout ApplyOutput) {
-        #if PLANTED_BUGS
-        if claimStore.keepsExpiredWaiter(slot) { return }
-        #endif
         let isTTLOver = claimStore.claims[slot].deadline <= logTime
         guard isTTLOver else {
             marks.hit(.waitTimedOut)

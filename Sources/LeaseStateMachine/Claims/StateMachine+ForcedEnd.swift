@@ -99,18 +99,11 @@ extension StateMachine {
             return .refused(error)
         }
         marks.hit(.leaseTransferred)
-        #if PLANTED_BUGS
-        let previousToken = claimStore.claims[slot].token
-        #endif
         endClaim(slot, .transferred, note: EndNote(successor: successor), into: &output)
         grant(next, into: &output)
         // Other slots may be free, and the new first waiter may fit its capacity and disruption budget although the
         // previous one did not.
         entryState.deferredGrants.append(lease)
-        #if PLANTED_BUGS
-        if planted(.transferForgetsQueue) { entryState.deferredGrants.removeLast() }
-        if planted(.transferKeepsToken) { claimStore.setToken(next, to: previousToken) }
-        #endif
         return .transferred(to: successor, token: claimStore.claims[next].token)
     }
 }

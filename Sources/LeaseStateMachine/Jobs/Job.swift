@@ -57,11 +57,6 @@ struct Job: Sendable {
     var evictableAt: LogTime { lastRunAt + (period == .zero ? Limits.jobPeriod.upperBound : period / 4 * 5) }
 
     func completion(of occurrence: RawSpan) -> Completion? {
-        #if PLANTED_BUGS
-        if planted(.onlyLastOccurrenceDone) {
-            return completions.prefix(1).first { occurrence.equals(text: $0.occurrence) }
-        }
-        #endif
         if let run = completions.first(where: { occurrence.equals(text: $0.occurrence) }) { return run }
         guard let ledger, ledger.olderCompletions.contains(Ledger.hash(of: occurrence)) else { return nil }
         return Completion(ofOlder: Text.string(occurrence))
@@ -81,10 +76,6 @@ struct Job: Sendable {
         if hasSucceeded { (lastSuccess, awaitedSince) = (run, time) } else { lastFailure = run }
         if period > .zero, self.period == .zero || hasSucceeded && !run.isForced { self.period = period }
         updateLedger(after: run, hasSucceeded: hasSucceeded, isScheduled: period > .zero && !run.isForced)
-        #if PLANTED_BUGS
-        if planted(.forcedRunCompletes) { return recordAttempt(run.tenure, hasSucceeded: hasSucceeded) }
-        if planted(.expiredAttemptIgnored), run.reason == .expired { return }
-        #endif
         if !run.isForced { recordAttempt(run.tenure, hasSucceeded: hasSucceeded) }
     }
 

@@ -50,9 +50,6 @@ extension StateMachine {
     private func isSatisfied(_ waiter: ClaimSlot, by success: Completion) -> Bool {
         let details = claimStore.details(ofClaim: waiter)
         guard details.isRun, !details.job.isForced else { return false }
-        #if PLANTED_BUGS
-        if planted(.successEndsAllWaiters) { return true }
-        #endif
         return claimStore.occurrence(ofClaim: waiter).equals(text: success.occurrence)
     }
 
@@ -120,7 +117,8 @@ extension StateMachine {
             let isShareUsed = identity.byteCount > 0 && own >= jobLimits.share
             guard isShareUsed || jobStore.count + claimStore.runCount >= jobLimits.total else { return true }
             guard evictionCount < Limits.evictionsPerJob,
-                let evicted = jobStore.firstToEvict(of: isShareUsed ? identity.array : nil), mayEvict(evicted)
+                let evicted = jobStore.firstToEvict(of: isShareUsed ? identity.array : nil),
+                evicted.evictableAt <= logTime
             else { break }
             marks.hit(.jobEvicted)
             claimStore.work += Work.jobRun
@@ -141,13 +139,6 @@ extension StateMachine {
     /// About how many jobs a new one evicts. Each run beyond the limit costs one more.
     var expectedEvictionCount: Int {
         min(max(1, jobStore.count + claimStore.runCount + 1 - jobLimits.total), Limits.evictionsPerJob)
-    }
-
-    private func mayEvict(_ job: Job) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.doneJobEvicted) { return true }
-        #endif
-        return job.evictableAt <= logTime
     }
 
     /// Removes a job. It is no longer overdue, and all its occurrences can run again.

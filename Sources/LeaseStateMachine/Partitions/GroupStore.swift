@@ -108,9 +108,6 @@ struct GroupStore: Sendable {
     func refusal(ofClaimOn name: RawSpan, by worker: GroupWorker) -> LeaseError? {
         guard let parsed = GroupLeaseName(name) else { return .malformed }
         guard let group = groups[name.extracting(0..<parsed.groupByteCount).array] else { return nil }
-        #if PLANTED_BUGS
-        if planted(.partitionCountUnchecked), parsed.role != .workers { return nil }
-        #endif
         guard group.partitionCount == worker.partitionCount else {
             return .partitionCountMismatch(current: Int(group.partitionCount))
         }

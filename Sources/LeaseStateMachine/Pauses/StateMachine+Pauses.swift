@@ -83,9 +83,6 @@ extension StateMachine {
 extension ClaimStore {
     /// Whether a pause applies to a lease.
     func isPaused(_ lease: LeaseSlot) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.waiterGrantedDuringPause) { return false }
-        #endif
         return !pauseStore.isEmpty && pauseStore.covers(name(ofLease: lease))
     }
 

@@ -16,11 +16,6 @@ extension ClaimStore {
     /// - Complexity: O(1).
     func hasFreeSlot(_ lease: LeaseSlot, forCapacity capacity: UInt32) -> Bool {
         let taken = takenSlotCount(ofLease: lease)
-        #if PLANTED_BUGS
-        if planted(.capacityExceeded) { return taken <= Int(capacity) }
-        if planted(.readerJoinsWriter) { return taken < Int(capacity) }
-        let capacity = planted(.writerJoinsReaders) ? Limits.shared : capacity
-        #endif
         guard taken < Int(capacity) else { return false }
         guard taken == 1 else {
             return taken == 0 || capacityCounts.count(ofCapacity: UInt32(taken), onLease: lease) == 0
@@ -40,13 +35,7 @@ extension ClaimStore {
     /// - Complexity: O(position of the waiter).
     mutating func capacitiesAllowTransfer(to waiter: ClaimSlot) -> Bool {
         let capacity = capacity(ofClaim: waiter)
-        #if PLANTED_BUGS
-        if planted(.transferIgnoresHolders), capacity == 1 { return true }
-        #endif
         guard takenSlotCount(ofLease: claims[waiter].lease) <= Int(capacity) else { return false }
-        #if PLANTED_BUGS
-        if planted(.transferOvertakesWriter) { return true }
-        #endif
         var earlier = capacity > 1 ? claims[waiter].previous : .none
         while earlier != .none {
             work += Work.visit

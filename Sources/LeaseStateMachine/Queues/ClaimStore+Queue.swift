@@ -160,11 +160,6 @@ extension ClaimStore {
         updateDetails(of: slot) {
             $0 = ClaimDetails(lockDelay: previous.lockDelay, budget: previous.budget, capacity: previous.capacity)
         }
-        #if PLANTED_BUGS
-        if planted(.lockDelayForgetsCapacity), previous.capacity == 1, !leases[claims[slot].lease].isService {
-            updateDetails(of: slot) { $0.capacity = Limits.shared }
-        }
-        #endif
         removeTexts(of: previous)
         dueHeap.update(slot, key: time.rawValue)
         recordDueTime(time, onLease: claims[slot].lease)

@@ -9,9 +9,6 @@ extension StateMachine {
     /// Holders expire before waiters, each in the order of their IDs.
     /// - Complexity: O(1) if nothing is due on the lease, otherwise O(claims of the lease).
     mutating func recordExpirationsAndGrant(onLease lease: LeaseSlot, into output: inout ApplyOutput) {
-        #if PLANTED_BUGS
-        if planted(.expiresAPulseEarly) { expireEarly(onLease: lease, into: &output) }
-        #endif
         let mayHaveExpired = recordExpirations(ofLease: lease, into: &output)
         if mayHaveExpired
             || entryState.isAnythingDue
@@ -71,11 +68,6 @@ extension StateMachine {
     mutating func grantWaiters(ofLease lease: LeaseSlot, into output: inout ApplyOutput) {
         let queue = claimStore.leases[lease].queue
         guard queue != .none, claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
-        #if PLANTED_BUGS
-        if planted(.twoGrantsPerEntry) { claimStore.queues[queue].lastGrant = .zero }
-        if planted(.queueServedLastFirst) { return grant(claimStore.queues[queue].waiters.last, into: &output) }
-        if planted(.deadWaiterGranted) { return grant(claimStore.queues[queue].waiters.first, into: &output) }
-        #endif
         guard claimStore.queues[queue].lastGrant < appliedIndex else {
             marks.hit(.grantDeferred)
             return entryState.deferredGrants.append(lease)
@@ -99,9 +91,6 @@ extension StateMachine {
             guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
         }
         grant(first, into: &output)
-        #if PLANTED_BUGS
-        if planted(.twoGrantsPerEntry) { return grantWaiters(ofLease: lease, into: &output) }
-        #endif
         guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
         marks.hit(.grantDeferred)
         entryState.deferredGrants.append(lease)
@@ -131,9 +120,6 @@ extension StateMachine {
         claimStore.grant(slot, FencingToken(appliedIndex.rawValue), at: stamp)
         claimStore.clearDepartedMember(ofClaim: slot)
         claimStore.replaceMissingMember(with: slot)
-        #if PLANTED_BUGS
-        if planted(.grantExtends) { claimStore.extendDeadline(of: slot, to: logTime + claimStore.claims[slot].ttl) }
-        #endif
         output.appendEvent(.granted, slot, of: claimStore)
     }
 

@@ -32,11 +32,6 @@ extension StateMachine {
         if command.budget != nil, claimStore.budgetStore.count(ofService: command.service) >= Limits.budgetsPerService {
             return .overloaded
         }
-        #if PLANTED_BUGS
-        if planted(.applyReadsNodeLimit), UInt64(claimStore.claims.count) >= plantedBugState.claimLimit {
-            return .overloaded
-        }
-        #endif
         let weight = command.weight(ownerBytes: identity.byteCount)
         guard hasRoom(for: weight, of: identity, contentGrowth: command.value.byteCount) else {
             return .stateFull(largestKind(for: identity))

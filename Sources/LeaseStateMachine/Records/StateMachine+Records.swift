@@ -65,9 +65,6 @@ extension StateMachine {
         case .keep, .renew, .release, .complete, .lock: break
         }
         guard let claim, claimStore.claims[claim].phase == .holding else {
-            #if PLANTED_BUGS
-            if planted(.recordWrittenByEndedClaim), action == .keep { return nil }
-            #endif
             marks.hit(.recordFenced)
             let name = action == .lock ? write.holder : write.claim.name
             let reason = endedClaimStore.reason(of: write.claim.id, name: name, identity: identity)
@@ -89,9 +86,6 @@ extension StateMachine {
             return nil
         }
         guard ReservedNamespace(of: write.claim.name) != nil else {
-            #if PLANTED_BUGS
-            if planted(.recordWrittenWhileHeld) { return nil }
-            #endif
             marks.hit(.recordFenced)
             return .held(currentHolder(ofLease: lease))
         }
@@ -107,9 +101,6 @@ extension StateMachine {
     {
         let current = existing?.record.version ?? 0
         guard let expected = write.version, expected != current else { return nil }
-        #if PLANTED_BUGS
-        if planted(.olderRecordVersionAccepted), expected < current { return nil }
-        #endif
         marks.hit(.recordVersionMismatch)
         return .versionMismatch(current: current)
     }

@@ -35,9 +35,6 @@ extension StateMachine {
     /// Extends the keys of a session to its deadline, except those that its owner may no longer hold.
     /// - Complexity: O(keys of the session).
     mutating func extendKeys(ofSession slot: ClaimSlot) {
-        #if PLANTED_BUGS
-        if planted(.keysNotRenewedWithSession) { return }
-        #endif
         let session = claimStore.claims[slot]
         for id in recordStore.keys(ofSession: session.id) {
             claimStore.work += keyRenewalWork
@@ -52,9 +49,6 @@ extension StateMachine {
 
     /// Ends the keys of a session that has ended. Their lock-delays begin, even if the client has ended the session.
     mutating func endKeys(ofSession session: ClaimID, into output: inout ApplyOutput) {
-        #if PLANTED_BUGS
-        if planted(.keysOutliveSession) { return }
-        #endif
         for id in recordStore.keys(ofSession: session) {
             guard let key = claimStore.claim(id) else { continue }
             marks.hit(.keyEndedWithSession)

@@ -226,9 +226,6 @@ struct RequestStore: Sendable {
                 if requests[current].sequence < end { removeRequest(current) }
             }
         }
-        #if PLANTED_BUGS
-        if planted(.outcomeForgottenAtMark), let request = request(end, of: slot) { removeRequest(request) }
-        #endif
     }
 
     /// Finds a request of an instance. The newest one needs no lookup, and most clients have only one request in

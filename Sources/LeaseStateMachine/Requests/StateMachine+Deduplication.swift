@@ -12,16 +12,10 @@ extension StateMachine {
         case new(owner: InstanceSlot?)
     }
 
-    /// Whether each identity has request IDs of its own. Otherwise a client that guesses another one's instance could
-    /// block or cancel its requests.
-    var separatesRequestsByIdentity: Bool {
-        #if PLANTED_BUGS
-        if planted(.requestsWithoutIdentity) { return false }
-        #endif
-        return true
-    }
-
     /// Looks up a command by its request ID (trap 24), and refuses malformed and outdated requests.
+    ///
+    /// Each identity has request IDs of its own. Otherwise a client that guesses another one's instance could block or
+    /// cancel its requests.
     ///
     /// Without room for its outcome, a new command is refused, unless it ends a claim.
     mutating func deduplicate(_ command: borrowing CommandView, into output: inout ApplyOutput) -> DeduplicationResult {
@@ -31,7 +25,7 @@ extension StateMachine {
             return .answered(.refused(.requestExpired))
         }
         let id = command.header.request
-        let identity = separatesRequestsByIdentity ? command.header.identity : RawSpan()
+        let identity = command.header.identity
         let instance = requestStore.instance(id.instance, of: identity)
         if let instance, id.sequence < requestStore.instances[instance].lowestUnanswered {
             marks.hit(.requestBelowLowestUnanswered)

@@ -25,7 +25,7 @@ extension StateMachine {
     }
 
     private func outcomeWithoutEntry(of command: borrowing CommandView) -> Outcome {
-        let owner = separatesRequestsByIdentity ? command.header.identity : RawSpan()
+        let owner = command.header.identity
         // An earlier attempt may have been executed while the identity had rights.
         guard command.header.newestSeen >= retentionFloor else { return .refused(.requestExpired) }
         if let instance = requestStore.instance(command.header.request.instance, of: owner) {

@@ -69,9 +69,6 @@ extension StateMachine {
         quarantineLength = min(max(quarantine, .zero), Limits.ttl.upperBound)
         quarantineUntil = quarantine > .zero ? logTime + quarantineLength : .zero
         (quarantineHeldUntil, isUnusedSinceRestore) = (.zero, true)
-        #if PLANTED_BUGS
-        if planted(.quarantineSkipped) { quarantineUntil = .zero }
-        #endif
         marks.hit(.restored)
         return base
     }
@@ -94,9 +91,6 @@ extension StateMachine {
 
     /// The index before the first entry of a restored cluster, or nil if it would be too high.
     static func baseIndex(after last: LogIndex, of wallTime: WallTime, at clock: WallTime) -> LogIndex? {
-        #if PLANTED_BUGS
-        if planted(.restoreKeepsIndex) { return last }
-        #endif
         guard last < .maxFirst else { return nil }
         let (then, now) = (LogIndex(ticksAt: wallTime).rawValue, LogIndex(ticksAt: clock).rawValue)
         let elapsed = now - min(now, then)

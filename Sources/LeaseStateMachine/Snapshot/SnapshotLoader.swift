@@ -67,9 +67,6 @@ package struct SnapshotLoader: Sendable {
             throw .corrupt(section: "end", offset: offset, reason: "loaded state does not match the position item")
         }
         machine.marks.hit(.snapshotLoaded)
-        #if PLANTED_BUGS
-        machine.finishLoadingWithPlantedBug()
-        #endif
         return machine
     }
 

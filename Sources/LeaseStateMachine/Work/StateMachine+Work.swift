@@ -18,9 +18,6 @@ extension StateMachine {
     ///   - pending: What the entries before it may add.
     /// - Complexity: O(1), or O(claims) for a renewal while any session has locked a key.
     package func estimatedWork(of command: borrowing CommandView, at time: LogTime, pending: PendingGrowth) -> Int {
-        #if PLANTED_BUGS
-        if planted(.workNotEstimated), command.kind != .renew { return Work.entry }
-        #endif
         let work: Int
         switch command.operation {
         case .renew(let renewals): return renewalWork(of: renewals, pending)
@@ -57,7 +54,7 @@ extension StateMachine {
     ) -> Int {
         // Usually each command acknowledges one request.
         if let previous, command.header.lowestUnanswered.rawValue &- previous.rawValue <= 16 { return 0 }
-        let identity = separatesRequestsByIdentity ? command.header.identity : RawSpan()
+        let identity = command.header.identity
         let instance = requestStore.instance(command.header.request.instance, of: identity).map {
             requestStore.instances[$0]
         }
@@ -199,16 +196,14 @@ extension StateMachine {
     }
 
     /// The claim that a cancel would end.
-    private func claim(cancelledBy cancel: borrowing CancelView, of sender: RawSpan) -> ClaimSlot? {
-        let identity = separatesRequestsByIdentity ? sender : RawSpan()
+    private func claim(cancelledBy cancel: borrowing CancelView, of identity: RawSpan) -> ClaimSlot? {
         if let instance = requestStore.instance(cancel.target.instance, of: identity),
             let request = requestStore.request(cancel.target.sequence, of: instance)
         {
             return claimStore.claim(requestStore.requests[request].claimID)
         }
         guard let lease = claimStore.lease(named: cancel.name),
-            let id = claimStore.claim(
-                of: cancel.target, inLease: lease, identity: identity, ofAnyIdentity: !separatesRequestsByIdentity)
+            let id = claimStore.claim(of: cancel.target, inLease: lease, identity: identity)
         else { return nil }
         return claimStore.claim(id)
     }

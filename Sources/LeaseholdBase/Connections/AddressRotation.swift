@@ -45,9 +45,6 @@ public struct AddressRotation: Sendable {
 
     /// Moves an address to the end of the rotation.
     public mutating func recordDial(of address: String) {
-        #if PLANTED_BUGS
-        if planted(.nameKeepsItsAddress) { return }
-        #endif
         preferred = nil
         dialed.removeAll { $0 == address }
         dialed.append(address)

@@ -67,13 +67,8 @@ struct ClusterView: Sendable {
 
     /// Returns the time until which the claim certainly holds the lease, according to a status. The validity counts
     /// from when the request was sent, and not from when the answer arrived (trap 67).
-    func validityEnd(of status: ClaimStatus, sentAt: MonotonicTime, now: MonotonicTime) -> MonotonicTime {
-        #if PLANTED_BUGS
-        if planted(.validityFromReply), case .holding(_, let validFor) = status {
-            return validityRule.deadline(sentAt: now, validFor: validFor)
-        }
-        #endif
-        return switch status {
+    func validityEnd(of status: ClaimStatus, sentAt: MonotonicTime) -> MonotonicTime {
+        switch status {
         case .holding(_, let validFor), .ending(_, let validFor, _):
             validityRule.deadline(sentAt: sentAt, validFor: validFor)
         case .waiting, .ended, .unknown: sentAt

@@ -32,9 +32,6 @@ struct RollbackDetector: Sendable {
     /// Records a grant. Returns a rollback if the client must not use it.
     /// - Parameter floor: ``highestToken`` at the first attempt of the acquire.
     mutating func recordGrant(_ token: FencingToken, floor: FencingToken?) -> Rollback? {
-        #if PLANTED_BUGS
-        let floor = planted(.grantComparedWithNewestToken) && token != highestToken ? highestToken : floor
-        #endif
         // No log has an entry with the index zero, so even a first token must be above that.
         let lowerBound = floor ?? FencingToken(0)
         if token <= lowerBound, rollback == nil { rollback = Rollback(token: token, earlierToken: lowerBound) }

@@ -26,9 +26,6 @@ extension ConnectionPool {
 
     /// Lists a lone endpoint so many times, as far as there is room.
     mutating func addLanes(upTo laneCount: Int) {
-        #if PLANTED_BUGS
-        if planted(.loneEndpointHasOneConnection) { return }
-        #endif
         while hasLoneEndpoint, indices.count(where: isLane) < laneCount, count < ClientLimits.endpoints {
             endpoints.append(PooledEndpoint(address: configuration.endpoints[0], isDiscovered: false))
         }

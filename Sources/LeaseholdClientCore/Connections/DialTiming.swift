@@ -22,9 +22,6 @@ struct DialTiming: Sendable {
 
     /// The timeout of a dial that nobody waits for.
     var longestTimeout: Nanoseconds {
-        #if PLANTED_BUGS
-        if planted(.dialTimeoutFixed) { return initial.timeout }
-        #endif
         return initial.timeout * Self.maxTimeoutFactor
     }
 
@@ -33,9 +30,6 @@ struct DialTiming: Sendable {
     ///   - shortestTTL: Limits the hedge delay to a tenth of this time, and the timeout to a quarter.
     ///   - endpointCount: The known endpoints, also the discovered ones.
     mutating func recordTimeout(shortestTTL: Nanoseconds?, endpointCount: Int) {
-        #if PLANTED_BUGS
-        if planted(.dialTimeoutFixed) { return }
-        #endif
         let ttl = shortestTTL ?? .max
         let longest = Swift.min(longestTimeout, ttl / 4)
         timeout = Swift.max(initial.timeout, Swift.min(timeout * 2, longest))

@@ -42,9 +42,6 @@ struct LeaderDemand: Sendable {
     private static let maxPause = Nanoseconds.seconds(20)
 
     init(prefersLeader: Bool, _ random: inout RandomSource) {
-        #if PLANTED_BUGS
-        let prefersLeader = prefersLeader || planted(.everyClientDialsLeader)
-        #endif
         self.prefersLeader = prefersLeader
         share = Int64(random.integer(in: 0...1_000))
     }

@@ -49,9 +49,6 @@ package struct ClientContext: Sendable {
 
     /// Returns a correlation ID that was never used before: the slot in the low 16 bits, a counter above (trap 21).
     mutating func nextCorrelation(slot: Int) -> UInt64 {
-        #if PLANTED_BUGS
-        if planted(.correlationReused) { return 1 << 16 | UInt64(slot) }
-        #endif
         correlationCount += 1
         return correlationCount << 16 | UInt64(slot)
     }

@@ -37,12 +37,6 @@ extension ClientCore {
                 leases.renewNow(lease, now: context.now)
                 continue
             }
-            #if PLANTED_BUGS
-            if planted(.validityFromNotice) {
-                handleQueueStatus(claim.status, claim.granted, of: lease, sentAt: context.now)
-                continue
-            }
-            #endif
             handleQueueStatus(claim.status, claim.granted, of: lease, sentAt: extendedAt)
         }
         grantNotices.removeAll(keepingCapacity: true)
@@ -53,7 +47,7 @@ extension ClientCore {
     mutating func provenState(_ notice: GrantNotice, extendedAt: MonotonicTime, needsRecord: Bool) -> RenewedClaim? {
         let status = ClaimStatus.holding(token: notice.token, validFor: notice.ttl)
         var claim = RenewedClaim(
-            status: status, heldUntil: cluster.validityEnd(of: status, sentAt: extendedAt, now: context.now))
+            status: status, heldUntil: cluster.validityEnd(of: status, sentAt: extendedAt))
         if needsRecord { claim.granted = notice.granted }
         guard claim.heldUntil > context.now + notice.ttl / 2, claim.granted == nil || claim.granted?.record != nil
         else { return nil }
@@ -100,9 +94,6 @@ extension ClientCore {
         waiter.wantsRecord = acquire.wantsRecord
         // Any attempt may have created the claim, and a repeated one does not extend it.
         waiter.extendedAt = requests[request].attempts.firstSentAt
-        #if PLANTED_BUGS
-        if planted(.waiterExtendedByRetry) { waiter.extendedAt = sentAt }
-        #endif
         let lease = leases.addWaiting(claim, waiter, ttl: acquire.ttlInQueue, sentAt: sentAt, &context.random)
         leases.scheduleQueuedRenewal(lease, sentAt: sentAt, &context)
         requests.enqueue(request, claim: leases.handle(lease), position: position)
@@ -163,7 +154,7 @@ extension ClientCore {
     ) {
         guard let acquire = requests[request].acquire else { return }
         if acquire.isManaged, !acceptToken(token, of: leases[lease].claim.reference, grantedTo: request) { return }
-        let end = cluster.validityEnd(of: status, sentAt: sentAt, now: context.now)
+        let end = cluster.validityEnd(of: status, sentAt: sentAt)
         let isTooLate = end <= context.now
         if isTooLate, leases.renewAfterLateGrant(lease, now: context.now) { return }
         context.marks.hit(acquire.isResuming ? .claimResumed : .grantConfirmed)
@@ -194,13 +185,6 @@ extension ClientCore {
     mutating func requeue(_ request: RequestIndex) {
         guard case .acquire(var acquire) = requests[request].message.command, let state = requests[request].acquire
         else { return assertionFailure("only an acquire is queued") }
-        #if PLANTED_BUGS
-        if planted(.termsForgottenInQueue) {
-            acquire = Acquire(
-                name: acquire.name, holder: acquire.holder, ttl: acquire.ttl, capacity: acquire.capacity,
-                wait: acquire.wait)
-        }
-        #endif
         // The caller of a resumed claim has already waited.
         var delay = state.isResuming ? .zero : context.random.duration(in: .zero...ClientTiming.retryBackoff.longest)
         if let waitEnd = state.waitEnd {

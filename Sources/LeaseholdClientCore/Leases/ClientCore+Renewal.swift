@@ -74,7 +74,7 @@ extension ClientCore {
                 let granted = context.grantedRecords.first { $0.position == position }
                 handleQueueStatus(status, granted, of: lease, sentAt: attempt.sentAt)
             } else {
-                let end = cluster.validityEnd(of: status, sentAt: attempt.sentAt, now: context.now)
+                let end = cluster.validityEnd(of: status, sentAt: attempt.sentAt)
                 leases.apply(status, to: lease, validUntil: end, sentAt: attempt.sentAt, &context)
             }
         }

@@ -30,11 +30,7 @@ struct LeaseTable: Sendable {
 
     init(_ configuration: ClientConfiguration) {
         attemptTimeout = configuration.attemptTimeout
-        #if PLANTED_BUGS
-        stopMargin = planted(.stopMarginIgnored) ? .zero : configuration.stopMargin
-        #else
         stopMargin = configuration.stopMargin
-        #endif
     }
 
     // MARK: Lookup

@@ -70,7 +70,7 @@ extension ClientCore {
 
     /// The result for a claim in the answer that is being handled.
     private func acquiredClaim(_ claim: ClaimID, _ status: ClaimStatus, sentAt: MonotonicTime) -> AcquiredClaim {
-        let end = cluster.validityEnd(of: status, sentAt: sentAt, now: context.now)
+        let end = cluster.validityEnd(of: status, sentAt: sentAt)
         var result = AcquiredClaim(claim: claim, status: status, sentAt: sentAt, heldUntil: end)
         if let granted = context.grantedRecords.first { result.record = granted.record }
         return result

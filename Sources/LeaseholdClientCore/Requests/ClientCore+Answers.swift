@@ -46,10 +46,7 @@ extension ClientCore {
         guard let request = requests.index(atSlot: ClientContext.slot(of: correlation)),
             let position = requests[request].attempts.position(of: correlation, over: connection)
         else { return nil }
-        var attempt = requests[request].attempts.inFlight[position]
-        #if PLANTED_BUGS
-        if planted(.validityFromForwarding), attempt.route.isForwarded { attempt.sentAt = context.now }
-        #endif
+        let attempt = requests[request].attempts.inFlight[position]
         let isLast = position == requests[request].attempts.inFlight.count - 1
         return AnsweredAttempt(
             request: request, position: position, attempt: attempt,
@@ -222,7 +219,7 @@ extension ClientCore {
     private mutating func completeCallerRenewal(_ request: RequestIndex, sentAt: MonotonicTime) {
         let start = context.renewedClaims.count
         for status in context.statuses {
-            let end = cluster.validityEnd(of: status, sentAt: sentAt, now: context.now)
+            let end = cluster.validityEnd(of: status, sentAt: sentAt)
             cluster.recordCallerClaim(until: end)
             context.renewedClaims.append(RenewedClaim(status: status, heldUntil: end))
         }
@@ -272,12 +269,8 @@ extension ClientCore {
         // A fixed limit stays reached until an administrator acts.
         let mayGiveUp =
             requests[request].message.callerID != nil || requests[request].message.command?.hasFixedLimit == true
-        var isFinal = mayGiveUp && requests[request].attempts.lastRefusal?.code == .overloaded
-        #if PLANTED_BUGS
-        if planted(.fullKeyTableRetried) { isFinal = false }
-        #endif
-        if error != .overloaded { isFinal = true }
-        guard !isFinal else { return giveUp(request, .declined(error)) }
+        let isTableFull = mayGiveUp && requests[request].attempts.lastRefusal?.code == .overloaded
+        guard error == .overloaded, !isTableFull else { return giveUp(request, .declined(error)) }
         requests[request].attempts.recordRefusal(Refusal(.overloaded))
         if requests[request].phase == .inFlight { retry(request, because: .refusal(retryAfter: .zero)) }
     }

@@ -30,16 +30,8 @@ extension ClientCore {
         else { return requests.remove(request) }
         // A caller with its own ID may have got the lease through another client.
         guard requests[request].message.callerID == nil else {
-            #if PLANTED_BUGS
-            if planted(.keyedAcquireCancelled) {
-                undo(.cancel(Cancel(target: id, name: acquire.name)), ttl: acquire.ttl)
-            }
-            #endif
             return requests.remove(request)
         }
-        #if PLANTED_BUGS
-        if planted(.waitNeverCancelled), acquire.wait != .none { return requests.removeKeepingNumber(request) }
-        #endif
         context.marks.hit(.acquireUndone)
         var cancel = Cancel(target: id, name: acquire.name)
         if let nonce = requests[request].message.nonce { cancel.nonce = nonce }

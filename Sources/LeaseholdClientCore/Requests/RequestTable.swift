@@ -337,7 +337,7 @@ struct RequestTable: Sendable {
     }
 
     /// Removes a request. Its number stays unanswered.
-    mutating func removeKeepingNumber(_ index: RequestIndex) {
+    private mutating func removeKeepingNumber(_ index: RequestIndex) {
         vacate(index)
         timers.remove(index.rawValue)
         freeRows.append(index)

@@ -328,9 +328,6 @@ struct WatchTable: Sendable {
         guard server?.endpoint == endpoint else { return nil }
         var isLagging = false
         for slot in watches.indices {
-            #if PLANTED_BUGS
-            if planted(.watchConfirmedByOthers) { watches[slot]?.confirmedAt = context.now - mark.staleness }
-            #endif
             guard let watch = watches[slot], case .served(let topic) = watch.state, let position = watch.position
             else { continue }
             if position < mark.through { watches[slot]?.position = mark.through }

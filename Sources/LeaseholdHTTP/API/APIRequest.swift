@@ -237,7 +237,7 @@ package enum APIRequest: Hashable, Sendable {
             throw .usage("'release' needs the field Leasehold-Claim")
         }
         switch (try arguments.text("If-Match"), try arguments.text("If-None-Match")) {
-        case (nil, nil) where write.claim != .none && requiresVersion:
+        case (nil, nil) where write.claim != .none:
             // An attempt that its sender has given up can arrive late, and would undo a write that was acknowledged.
             throw HTTPError(
                 .versionRequired,
@@ -252,13 +252,6 @@ package enum APIRequest: Hashable, Sendable {
         default: throw .usage("give either If-Match, or If-None-Match: *")
         }
         return write
-    }
-
-    private static var requiresVersion: Bool {
-        #if PLANTED_BUGS
-        if planted(.recordWrittenWithoutVersion) { return false }
-        #endif
-        return true
     }
 
     private static func start(_ arguments: APIArguments) throws(HTTPError) -> ClaimID {

@@ -83,9 +83,6 @@ struct AcquireCall: HTTPCall {
 
     /// Releases the claim that the response reports, because the caller will never read it.
     func undo(_ core: inout ClientCore, now: MonotonicTime) {
-        #if PLANTED_BUGS
-        if planted(.keyedGrantReleased), let reported { _ = try? core.release(reported, now: now) }
-        #endif
         if let reported, !isRepeatable { _ = try? core.release(reported, now: now) }
     }
 
@@ -152,12 +149,7 @@ struct AcquireCall: HTTPCall {
             }
             guard read != nil else { throw waitEnded }
             return .wait
-        case (.ending, _):
-            #if PLANTED_BUGS
-            if planted(.revokedKeyedClaimReleased) { _ = try? core.release(claim, now: now) }
-            #endif
-            break
-        case (.ended, _), (.unknown, _): break
+        case (.ending, _), (.ended, _), (.unknown, _): break
         }
         throw channel.error(for: status, of: claim)
     }

@@ -47,11 +47,7 @@ extension CallChannel {
         // This server's clock has measured the time since the request, and the caller's clock may be slower.
         let waited = now - context.receivedAt
         let rule = ValidityRule(driftPartsPerMillion: core.validityRule.driftPartsPerMillion, margin: .zero)
-        var drift = waited - (rule.deadline(sentAt: .zero, validFor: waited) - .zero)
-        #if PLANTED_BUGS
-        if planted(.waitDiscountedTooLittle) { drift = waited / 1_000 }
-        #endif
-        drift = max(drift, .zero)
+        let drift = max(waited - (rule.deadline(sentAt: .zero, validFor: waited) - .zero), .zero)
         var report = HeldLeaseReport(
             name: claim.name, claim: claim.id, token: token, holder: holder, ttl: ttl,
             validFor: max(until - context.receivedAt - drift, .zero))

@@ -29,12 +29,6 @@ struct RenewCall: HTTPCall {
         case (.begin, _), (.result(.done(.claimChanged)), _?):
             try channel.renew(request.claims, wantsRecords: request.wait != nil, &core, now: now)
         case (.result, let renewed?):
-            #if PLANTED_BUGS
-            if planted(.serverKeepsWaiterAlive) {
-                (hasFollowed, channel.context.receivedAt) = (false, now)
-                return try handle(.begin, &core, now: now)
-            }
-            #endif
             return try handle(renewed, &core, now)
         case (.result(let result), nil):
             let answer = try channel.answer(result, advice: "repeat it, which does no harm")

@@ -111,11 +111,7 @@ struct ConsulReadCall: HTTPCall {
         blocking = Blocking(readAt: readAt, maxSilence: maxSilence ?? Self.minSilence, version: singleVersion)
         // The version of one key shows that it has not changed since the caller's index, whose events may be discarded.
         // Only events show a deletion. A higher index may be from another cluster: the next change must end the wait.
-        var start = LogIndex(singleVersion == nil ? query.index : .max)
-        #if PLANTED_BUGS
-        if planted(.blockingReadFromOldIndex) { start = LogIndex(query.index) }
-        #endif
-        start = min(start, index)
+        let start = min(LogIndex(singleVersion == nil ? query.index : .max), index)
         try channel.beginWatch(query.scope, after: .end(of: start), &core, now: now)
     }
 
@@ -126,11 +122,6 @@ struct ConsulReadCall: HTTPCall {
         guard now < endsAt else { return try endBlocking(&core, now) }
         let silentAt = max(blocking.readAt, core.confirmedAt(watch)) + blocking.maxSilence
         guard now >= silentAt else { return channel.timer = min(endsAt, silentAt) }
-        #if PLANTED_BUGS
-        if planted(.silenceFailsBlockingRead) {
-            throw HTTPError(.unreachable, "No cluster leader", status: .internalError)
-        }
-        #endif
         // Only the node that serves the watch may be silent. The read finds the leader, or fails.
         try beginRead(&core, now)
     }

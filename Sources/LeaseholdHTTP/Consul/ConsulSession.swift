@@ -28,12 +28,7 @@ package struct ConsulSession: Sendable {
     ///
     /// Consul's documentation calls the TTL a lower bound, and its servers wait twice as long. Patroni and libkv ask for
     /// half of the time that they need.
-    static var lifetimeFactor: Int64 {
-        #if PLANTED_BUGS
-        if planted(.sessionEndsAtItsTTL) { return 1 }
-        #endif
-        return 2
-    }
+    static var lifetimeFactor: Int64 { 2 }
 
     /// The TTL of the claim. Nil for a session without a TTL, which only version 0.1.0 has created.
     var lifetime: Nanoseconds? { parseGoDuration(ttlText).flatMap { $0 > .zero ? $0 * Self.lifetimeFactor : nil } }
@@ -80,9 +75,6 @@ package struct ConsulSession: Sendable {
 
     /// Refuses health checks. Nothing would run them, so the locks of a dead client would stay.
     private static func refuse(_ checks: [JSON]) throws(HTTPError) {
-        #if PLANTED_BUGS
-        if planted(.sessionChecksIgnored) { return }
-        #endif
         guard let check = checks.first else { return }
         throw .usage(
             "this server runs no health checks, so a session cannot depend on \(check.text): set a TTL instead")

@@ -38,9 +38,6 @@ extension GatewayCore {
     /// Whether the connection of a request belongs to one client. The operator has to configure that, because many
     /// proxies share their connections among clients and add no header that says so.
     private func isOfOneClient(_ request: HTTPRequest) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.connectionTrustedBehindProxy) { return !request.isForwarded }
-        #endif
         return settings.isDirect && !request.isForwarded
     }
 

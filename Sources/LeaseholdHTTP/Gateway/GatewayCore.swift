@@ -114,9 +114,6 @@ package struct GatewayCore {
 
     /// Why this server cannot serve requests now. Nil if it can.
     package func readinessError(now: MonotonicTime) -> HTTPError? {
-        #if PLANTED_BUGS
-        if planted(.gatewayReadyWithoutLeader) { return nil }
-        #endif
         guard settings.isInNode ? !driver.isNodeReady : !probe.reachesLeader(now: now) else { return nil }
         let message =
             settings.isInNode
@@ -132,9 +129,6 @@ package struct GatewayCore {
     }
 
     private var leaderLossDeadline: MonotonicTime {
-        #if PLANTED_BUGS
-        if planted(.blockingWaitIgnoresSilence) { return .never }
-        #endif
         guard blockingCount > 0, let since = probe.unansweredSince else { return .never }
         return max(since + HTTPLimits.leaderlessWait, nextBlockingCheck)
     }

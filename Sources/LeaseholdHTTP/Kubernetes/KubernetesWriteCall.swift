@@ -111,9 +111,6 @@ struct KubernetesWriteCall: HTTPCall {
         let ownClaim = claimOfCaller(page.holder, current)
         guard var object = try newObject(replacing: current) else {
             if let ownClaim { write.claim = .release(ownClaim) }
-            #if PLANTED_BUGS
-            if planted(.deletionKeepsOwnLease) { write.claim = .none }
-            #endif
             return try send(write, current ?? LeaseObject(), &core, now)
         }
         if isAnonymousRenewal, ownClaim == nil {
@@ -162,9 +159,6 @@ struct KubernetesWriteCall: HTTPCall {
 
     /// Whether the request is a patch that would renew the lease of any holder, and report success to any sender.
     private var isAnonymousRenewal: Bool {
-        #if PLANTED_BUGS
-        if planted(.anonymousPatchRenews) { return false }
-        #endif
         guard case .patch(let patch, _) = request.change, case .object(let spec)? = patch["spec"] else { return false }
         let keys = spec.map(\.key)
         return (keys.contains("renewTime") || keys.contains("acquireTime")) && !keys.contains("holderIdentity")

@@ -128,9 +128,6 @@ extension Journal {
             size = min(size, JournalFormat.aligned(segment.end + minFreeSegmentBytes))
             try writeCopy(copy, of: segment, marker: marker, size: size, on: &disk)
         }
-        #if PLANTED_BUGS
-        if planted(.tailCopiedToNewSegment), try segment.moveToNewName(copy, size: size, on: &disk) { return }
-        #endif
         try disk.journalRename(copy, to: segment.name)
         try disk.journalSyncDirectory(SegmentName.directory)
         segment.size = size

@@ -96,11 +96,6 @@ struct SegmentCursor: Sendable {
             }
             return try readPayload(of: batch, on: &disk)
         case .header, .invalid:
-            #if PLANTED_BUGS
-            if planted(.tornTailFatal), try !hasOnlyZeros(from: offset, on: &disk) {
-                throw corrupt("batch \(number) is damaged")
-            }
-            #endif
             return .end(isClear: try hasOnlyZeros(from: offset, on: &disk))
         }
     }
@@ -114,17 +109,7 @@ struct SegmentCursor: Sendable {
         try load(start, batch.totalCount, on: &disk)
         let bufferStart = start - windowStart
         payloadRange = bufferStart + JournalFormat.batchHeaderBytes..<bufferStart + batch.totalCount
-        #if PLANTED_BUGS
-        if planted(.checksumNotChecked) {
-            offset += batch.totalCount
-            number += 1
-            return .batch(batch, offset: start)
-        }
-        #endif
         guard CRC32C.checksum(payload) == batch.payloadChecksum else {
-            #if PLANTED_BUGS
-            if planted(.tornTailFatal) { throw corrupt("batch \(number) does not match its checksum") }
-            #endif
             // Throws if a valid batch follows. Whether there are zeros does not matter here.
             _ = try hasOnlyZeros(from: start + batch.totalCount, on: &disk)
             return .end(isClear: false)
@@ -169,9 +154,6 @@ struct SegmentCursor: Sendable {
                 later.segmentID == header.segmentID,
                 later.number > number
             {
-                #if PLANTED_BUGS
-                if planted(.cutAtFirstBadRecord) { return false }
-                #endif
                 throw corrupt("batch \(number) is damaged: batch \(later.number) follows it at offset \(position)")
             }
             position += JournalFormat.alignment

@@ -20,11 +20,6 @@ extension Journal {
         pending.beginRequest(number, issuedIn: term)
         if let hardState { pending.appendHardState(hardState.term, hardState.votedFor) }
         // This includes entries that are pending or in flight, so that a truncation is never omitted (trap 40).
-        #if PLANTED_BUGS
-        if planted(.truncationOffByOne), let truncateAfter, truncateAfter.next == terms.lastIndex {
-            terms.truncate(after: truncateAfter)
-        }
-        #endif
         if let truncateAfter, truncateAfter < terms.lastIndex {
             precondition(
                 truncateAfter >= lastSnapshotIndex, "entries that a snapshot covers cannot be truncated")

@@ -16,9 +16,6 @@ extension Journal {
     package mutating func handleCompletion(
         _ completion: DiskCompletion, now: MonotonicTime, into effects: inout [DiskEffect]
     ) -> JournalProgress? {
-        #if PLANTED_BUGS
-        let completion = ignoringErrorWithPlantedBug(completion)
-        #endif
         guard failure == nil else { return nil }
         if let failure = verificationFailure(completion) { return poison(failure) }
         if preallocationIO.remove(completion.number) {
@@ -62,9 +59,6 @@ extension Journal {
         }
         writeSnapshot(now: now, into: &effects)
         removeNextSegment(into: &effects)
-        #if PLANTED_BUGS
-        if planted(.noSyncMarker) { syncMarkerDue = .never }
-        #endif
         if syncMarkerDue <= now, stage == .idle, pending.isEmpty { writeSyncMarker([.syncMarker], into: &effects) }
     }
 
@@ -168,13 +162,6 @@ extension Journal {
             return nil
         case .renaming(let header, let file, let size, let name):
             clearOutOfSpace()
-            #if PLANTED_BUGS
-            if planted(.renameWithoutDirectorySync) {
-                startSegment(header, file, size: size, name: name, into: &effects)
-                writeBatch(into: &effects)
-                return nil
-            }
-            #endif
             stage = .syncingDirectory(header, file, size: size, name: name)
             pendingIO.insert(emit(.syncDirectory(SegmentName.directory), into: &effects))
             // If another process has replaced the segment or the directory, nothing may be acknowledged.

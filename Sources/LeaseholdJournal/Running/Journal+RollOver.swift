@@ -98,9 +98,6 @@ extension Journal {
 
     /// Records that the disk has space.
     mutating func clearOutOfSpace() {
-        #if PLANTED_BUGS
-        if planted(.diskLowNeverClears) { return }
-        #endif
         (isOutOfSpace, isSpaceCheckRequested) = (false, false)
     }
 
@@ -160,11 +157,6 @@ extension Journal {
         _ result: DiskCompletion.Result, now: MonotonicTime, into effects: inout [DiskEffect]
     ) {
         guard case .preparing(let file, let filled, let target) = nextSegment else { return }
-        #if PLANTED_BUGS
-        if planted(.halfRecordAfterFullDisk), result == .outOfSpace {
-            return handlePreallocationCompletion(.success, now: now, into: &effects)
-        }
-        #endif
         if result != .success {
             marks.hit(result == .outOfSpace ? .preallocationOutOfSpace : .preallocationFailed)
             preallocationIO.removeAll()

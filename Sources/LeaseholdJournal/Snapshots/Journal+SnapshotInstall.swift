@@ -42,13 +42,6 @@ extension Journal {
         pendingInstall = PendingInstall(
             snapshot: installed, isReceived: written.isReceived, appendedBytes: written.appendedBytes)
         marks.hit(written.isReceived ? .snapshotReceived : .snapshotTaken)
-        #if PLANTED_BUGS
-        if planted(.logReleasedBeforeInstall), !written.isReceived {
-            snapshot = installed
-            segmentRemoval = .needed
-            removeNextSegment(into: &effects)
-        }
-        #endif
         return written.isReceived ? .snapshotReceived(installed) : .snapshotTaken(installed)
     }
 

@@ -62,9 +62,6 @@ struct Admission: Sendable {
 
     /// The owner of an identity's shares.
     func owner(_ identity: RawSpan) -> FairShare.Owner {
-        #if PLANTED_BUGS
-        if planted(.sharesIgnoreIdentity) { return FairShare.Owner(number: 0) }
-        #endif
         return FairShare.Owner(identity, hash: hash)
     }
 

@@ -58,9 +58,6 @@ struct BackupVisitor: JournalVisitor {
             visitCommitIndex(LogIndex(.max))
         }
         uncommittedCount = uncommittedEntries.count
-        #if PLANTED_BUGS
-        let includesUncommitted = includesUncommitted || planted(.backupTakesUncommitted)
-        #endif
         guard includesUncommitted else { return }
         // An uncommitted membership is not in force anywhere (trap 29).
         let committed = (membership, membershipIndex)

@@ -23,9 +23,6 @@ struct LeaderNotices: Sendable {
     ) {
         if leader.node == nil, leader.outage == nil { nextSlot = nil }
         guard let first = nextSlot, pacer.admitSlice(now: now) else { return }
-        #if PLANTED_BUGS
-        let count = planted(.noticesInOneTurn) ? sessions.slotCount : count
-        #endif
         let end = min(first + count, sessions.slotCount)
         let start = output.bytes.count
         LeaderNotice(leader: leader).encodeFrame(into: &output.bytes)

@@ -35,13 +35,6 @@ extension Replica {
 
     /// Authenticates a node of the cluster that acts for a client.
     private mutating func authenticate(_ session: Session, asMemberFor name: [UInt8]) {
-        #if PLANTED_BUGS
-        if planted(.channelAssertsIdentity), session.connection.isChannel,
-            let identity = unsafe Identity(name.span.bytes)
-        {
-            return identify(session.connection, as: identity, by: .anyNode)
-        }
-        #endif
         // A channel has no certificate. Its carrier has no other proof.
         let certificate = sessions[transport(of: session.connection)]?.identity ?? .anonymous
         let isRemoved =
@@ -96,9 +89,6 @@ extension Replica {
     package mutating func credentialHashed(_ connection: ConnectionID, _ hash: CredentialHash) {
         guard sessions[connection]?.pendingHandshake != nil else { return }
         if acceptCredential(hash, of: connection) { return }
-        #if PLANTED_BUGS
-        if planted(.newCredentialRefused) { return refuseIdentity(connection, .authentication, "unknown") }
-        #endif
         deferRefusal(of: connection, for: .unknownCredential(hash))
     }
 
@@ -185,9 +175,6 @@ extension Replica {
     /// Ends the connections of clients whose credential has expired or was revoked, or for which a removed node acts.
     /// Also ends those of nodes whose certificate no longer proves their ID.
     mutating func enforceProofs() {
-        #if PLANTED_BUGS
-        if planted(.revokedCredentialStays) { return }
-        #endif
         turn.applyWork += sessions.allSlotCount * ReplicaLimits.recheckWork
         for connection in sessions.connections {
             guard let session = sessions[connection] else { continue }

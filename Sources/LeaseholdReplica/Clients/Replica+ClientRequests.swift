@@ -176,9 +176,6 @@ extension Replica {
 
     /// Responds that this node will not learn the outcome of the request.
     mutating func respondOutcomeUnknown(to requester: Requester) {
-        #if PLANTED_BUGS
-        if planted(.unknownAsNotDone) { return respondNotLeader(to: requester) }
-        #endif
         output.hit(.unknownOutcomeReported)
         let header = responseHeader(for: requester, .unknown)
         output.send(to: requester.connection) { header.encodeFrame(body: RawSpan(), into: &$0) }

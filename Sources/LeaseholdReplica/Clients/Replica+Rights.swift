@@ -72,9 +72,6 @@ extension Replica {
         with error: LeaseError, now: TimeReading
     ) {
         guard case .denied = error else { return refuseInvalidRequest(requester, with: error) }
-        #if PLANTED_BUGS
-        if operation == .watch, planted(.watchDeniedByOldRules) { return refuseInvalidRequest(requester, with: error) }
-        #endif
         if operation == .watch, let request = try? WatchRequest(decoding: body) {
             guard let ticket = admit(requester, as: identity, to: .deferredRefusals, units: 1, isUrgent: false) else {
                 return
@@ -155,9 +152,6 @@ extension Replica {
         turn.applyWork += (2 * sessions.allSlotCount + watches.count) * ReplicaLimits.recheckWork
         for connection in sessions.connections {
             guard let identity = sessions[connection]?.identity, isBlocked(identity) else { continue }
-            #if PLANTED_BUGS
-            if planted(.blockedConnectionStays) { continue }
-            #endif
             refuseBlocked(connection, identity)
         }
         holders.endPriority { [rights = machine.rights] in unsafe !rights.allowsAnyLease($0.bytes.span.bytes, .hold) }

@@ -21,13 +21,6 @@ extension Automation {
         output.append(.recordSeenCluster(report.cluster))
     }
 
-    mutating func restoreSeenCluster(_ cluster: ClusterID) {
-        #if PLANTED_BUGS
-        if planted(.seenClusterForgotten) { return }
-        #endif
-        seenCluster = cluster
-    }
-
     // MARK: Requests
 
     /// Whether a caller may initialize the cluster. With TLS, that is an administrator or a declared node.
@@ -65,7 +58,7 @@ extension Automation {
     // MARK: The first entry
 
     /// Creates the first entry from the reports of the declared nodes. Returns nil if they make no valid membership.
-    func createFirstEntry(seed: UInt64, _ context: AutomationContext) throws(BootstrapClockError) -> BootstrapEntry? {
+    private func createFirstEntry(seed: UInt64, _ context: AutomationContext) throws(BootstrapClockError) -> BootstrapEntry? {
         let own = ownReport(context)
         let reports = declaration.list.names.compactMap {
             $0 == own.peerAddress ? own : discovery.contact(named: $0)?.report

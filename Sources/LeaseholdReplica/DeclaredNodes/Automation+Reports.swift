@@ -238,9 +238,6 @@ extension Automation {
     /// Whether a report could displace or stop a member. A clone has the name and the certificate of its original, and only
     /// a dial of that name tells them apart.
     private static func countsOnlyAtName(_ report: NodeReport) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.cloneTrustedAtAnyAddress) { return false }
-        #endif
         let isReturning = report.cluster != .uninitialized && report.joinRequest == report.cluster
         return report.fault != nil || report.rolledBackProcess != .unknown || isReturning
     }

@@ -41,9 +41,6 @@ extension Automation {
     mutating func checkRivals(_ context: AutomationContext) {
         quarantineHold = nil
         guard let restore = context.restore else { return }
-        #if PLANTED_BUGS
-        if planted(.rivalIgnored) { return }
-        #endif
         updateRememberedRivals(context)
         var rivals = knownRivals(context).union(rivalsReportedByMembers(context))
         // Suppose that a wrong list names a trial cluster, long after the restore. That must not stop this cluster. But

@@ -139,11 +139,6 @@ struct Automation: Sendable {
         case .stay where raft.isLeader: return planMembership(enrollment.own, &raft, context, &output)
         case .stay: reportAsFollower(enrollment.own, context, &output)
         case .awaitInitialization:
-            #if PLANTED_BUGS
-            if planted(.clusterInitializedWithoutInit), enrollment.isInitializationConfirmed(since: .zero) {
-                return (try? createFirstEntry(seed: random.next(), context)).map { adopt($0, &output) }
-            }
-            #endif
             report(.waiting, Self.initializationAdvice, now: context.now, &output)
         case .found(let entry): return adopt(entry, &output)
         case .wait(let reason): report(.waiting, reason, now: context.now, &output)

@@ -131,9 +131,6 @@ struct Enrollment {
         var obstacles: [String] = []
         for name in declaration.list.names where name != own.peerAddress {
             guard let contact = discovery.contact(named: name), contact.answered != nil else {
-                #if PLANTED_BUGS
-                if planted(.bootstrapWithoutUnreachable) { continue }
-                #endif
                 obstacles.append(discovery.describeSilence(of: name))
                 continue
             }
@@ -176,13 +173,10 @@ struct Enrollment {
     }
 
     /// Whether all other declared nodes have agreed, in responses to requests that were sent at this time or later.
-    func isInitializationConfirmed(since start: MonotonicTime) -> Bool {
+    private func isInitializationConfirmed(since start: MonotonicTime) -> Bool {
         declaration.list.names.allSatisfy { name in
             if name == own.peerAddress { return true }
             guard let contact = discovery.contact(named: name), let answered = contact.answered else {
-                #if PLANTED_BUGS
-                if planted(.bootstrapWithoutUnreachable) { return true }
-                #endif
                 return false
             }
             return contact.report.mayBootstrap && contact.report.identity.node == declaration.list.founderID(of: name)

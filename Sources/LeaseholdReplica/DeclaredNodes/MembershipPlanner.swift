@@ -52,9 +52,6 @@ struct MembershipPlanner {
 
     /// Whether a member may be replaced: neither consensus nor discovery has heard from its directory.
     private func isGone(_ id: NodeID) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.liveMemberReplaced) { return true }
-        #endif
         // The member may have returned after the last report of the previous leader.
         return timers.unanswered(id) >= AutomationTimes.reportInterval
             && timers[id].silent >= AutomationTimes.replacementDelay && membership.member(id).flatMap(report) == nil
@@ -167,18 +164,12 @@ struct MembershipPlanner {
         for voter in remaining {
             let (report, isReachable) = (report(of: voter), timers.unanswered(voter.id) < maxSilence)
             guard isReachable || report != nil else { continue }
-            #if PLANTED_BUGS
-            if planted(.removalByOwnList) { agreeing += 1; continue }
-            #endif
             guard let report, report.declared == list.names else {
                 return .blocked("\(subject) waits until \(describe(voter)) reports the same list")
             }
             // A voter that is stopping may have decided by the current membership that its exit is safe.
             if isReachable, report.stopStage == .running, hasAnswered(report) { agreeing += 1 }
         }
-        #if PLANTED_BUGS
-        if planted(.removalWithoutMajority) { agreeing = remaining.count }
-        #endif
         guard agreeing > remaining.count / 2 else {
             return .blocked("\(subject) waits until a majority of the remaining voters is running")
         }

@@ -59,9 +59,6 @@ struct Objections: Sendable {
     private(set) var mistakenRestore = ClusterID.uninitialized
 
     var abstains: Bool {
-        #if PLANTED_BUGS
-        if planted(.voteBeforeObjections) { return false }
-        #endif
         return isStarting || current != nil
     }
 

@@ -60,9 +60,6 @@ struct StopWait: Sendable {
         else { return .keepServing }
         func stays(_ node: NodeID) -> Bool {
             guard let report = report(of: node) else { return false }
-            #if PLANTED_BUGS
-            if planted(.stoppingVoterCounted) { return true }
-            #endif
             return report.stopStage == .running || report.stopStage == .waiting && node < id
         }
         let isSafe = [membership.voters, membership.outgoing].allSatisfy { voters in

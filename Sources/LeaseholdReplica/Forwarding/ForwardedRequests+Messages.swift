@@ -81,9 +81,6 @@ extension ForwardedRequest {
             return Refusal(.notReady, retryAfter: ReplicaLimits.retryDelay, message: message)
         }
         guard raft.isLeader else { return nil }
-        #if PLANTED_BUGS
-        let credentialRefusal = planted(.forwardedCredentialTrusted) ? nil : credentialRefusal
-        #endif
         if let credentialRefusal { return credentialRefusal }
         guard actingNode.rawValue != 0, raft.membership.member(actingNode) == nil else { return nil }
         return Refusal(.unauthenticated, message: "node \(actingNode) was removed, and cannot act for others")

@@ -26,9 +26,6 @@ extension Replica {
         guard let operation = request.operation, operation.isForwardable, stopState == .running,
             let route = forwardingRoute
         else { return false }
-        #if PLANTED_BUGS
-        if planted(.forwardedReadFromOwnState), respondFromOwnState(operation, request.body, requester) { return true }
-        #endif
         if sessions[requester.connection]?.usesForwarding == false {
             sessions.update(requester.connection) { $0.usesForwarding = true }
         }
@@ -102,11 +99,6 @@ extension Replica {
 
     /// Responds that this node will not learn the outcome of this attempt, and who leads now.
     mutating func respondAttemptOutcomeUnknown(to requester: Requester) {
-        #if PLANTED_BUGS
-        if planted(.forwardedUnknownAsNotDone) {
-            return refuseRequest(requester, with: Refusal(.notSupported, message: "the leader was lost"))
-        }
-        #endif
         output.hit(.forwardedAttemptLost)
         let (header, hint) = (responseHeader(for: requester, .attemptOutcomeUnknown), leaderHint)
         output.send(to: requester.connection) { hint.encodeAttemptOutcomeUnknownFrame(header, into: &$0) }

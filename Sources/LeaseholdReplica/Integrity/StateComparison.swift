@@ -83,9 +83,6 @@ extension Automation {
         let comparison = StateComparison(
             context.checkpoints, of: context.identity.node, version: context.condition.version, reports: trustedReports,
             membership: context.membership)
-        #if PLANTED_BUGS
-        if planted(.divergedNodeStays) { return false }
-        #endif
         if let index = comparison.outvotedAt {
             output.log(
                 .error, "state_diverged",

@@ -79,11 +79,7 @@ extension Replica {
     /// Responds with the committed membership. An uncommitted one may be rolled back. A joining node that saw itself in
     /// it would stop asking, and stay outside.
     mutating func respondMembers(to requester: Requester) {
-        #if PLANTED_BUGS
-        let membership = planted(.uncommittedMembersReported) ? raft.membership : raft.committedMembership
-        #else
         let membership = raft.committedMembership
-        #endif
         let header = responseHeader(for: requester, .members)
         var list = MemberList(membership)
         if let verdict {

@@ -53,9 +53,6 @@ struct VoterCheck: Sendable {
     mutating func check(
         _ change: MembershipChange, _ raft: inout RaftNode, _ peers: inout Peers, isDiskLow: Bool, now: TimeReading
     ) -> Result {
-        #if PLANTED_BUGS
-        if planted(.removalWithoutMajority) { return .passed }
-        #endif
         guard let next = try? raft.membership(after: change), next.isJoint else { return .passed }
         return check(&raft, &peers, isDiskLow: isDiskLow, now: now) { $0.objection(to: next.voters) }
     }
@@ -71,9 +68,6 @@ extension VoterHealth {
         reportedSince time: MonotonicTime = .zero
     ) {
         func defect(isBehind: Bool, isDiskLow: Bool) -> Defect? {
-            #if PLANTED_BUGS
-            if planted(.hungVoterCounted), index > .zero { return isDiskLow ? .diskLow : nil }
-            #endif
             return isDiskLow ? .diskLow : isBehind ? .behind : nil
         }
         let own = Node(

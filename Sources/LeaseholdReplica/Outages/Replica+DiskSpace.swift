@@ -15,9 +15,6 @@ extension Replica {
     func hasSpaceForLeases() -> Bool {
         let isLow = journal.isDiskLow
         guard isLow || peers.links.indices.contains(where: { peers[$0].isDiskLow == true }) else { return true }
-        #if PLANTED_BUGS
-        if planted(.fullLeaderRefuses) { return !isLow }
-        #endif
         let progress = raft.peers
         return raft.membership.isQuorum { node in
             node == configuration.id ? !isLow : hasSpace(node, progress, ifUnknown: !isLow)
@@ -60,9 +57,6 @@ extension Replica {
             isLow || isRefusing,
             stopState == .running, !raft.isTransferring, let verdict
         else { return }
-        #if PLANTED_BUGS
-        if planted(.fullLeaderRefuses) { return }
-        #endif
         func isEligible(_ peer: PeerProgress) -> Bool {
             // A leader with free space steps down only for a voter that may reach a majority with free space.
             let reached = verdict[peer.id].links.filter { verdict[$0].defect != .diskLow } + [peer.id]

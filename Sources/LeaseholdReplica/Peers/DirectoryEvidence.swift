@@ -58,9 +58,6 @@ struct DirectoryEvidence: Sendable {
     /// Returns whether a message counts.
     mutating func recordMessage(_ progress: DirectoryProgress) -> Bool {
         guard verdict(on: progress) == .current else { return false }
-        #if PLANTED_BUGS
-        if planted(.evidenceOnlyAtHandshakes) { return true }
-        #endif
         batch = max(batch, progress.syncedBatch)
         return true
     }
@@ -85,9 +82,6 @@ struct DirectoryEvidence: Sendable {
 
     func verdict(on progress: DirectoryProgress) -> Verdict {
         if refused.contains(progress.process) { return .rolledBack }
-        #if PLANTED_BUGS
-        if planted(.delayedReportIsRollback), progress.syncedBatch < batch { return .rolledBack }
-        #endif
         if progress.process == process { return .current }
         return (isConfirmed ? progress.recoveredBatch : progress.syncedBatch) < batch ? .rolledBack : .undecided
     }

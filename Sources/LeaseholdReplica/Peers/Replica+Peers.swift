@@ -178,11 +178,6 @@ extension Replica {
             return output.hit(.misdirectedMessageDropped)
         }
         if sender.node == raft.leader { health.staleness.recordLeaderContact(at: now.monotonic) }
-        #if PLANTED_BUGS
-        if planted(.readyWithoutRoundTrip), sender.node == raft.leader {
-            health.readiness.recordRoundTrip(begunAt: now.monotonic, leaderApplied: .zero, ownApplied: appliedIndex)
-        }
-        #endif
         let entries = turn.entries
         raft.step(.received(from: sender.node, received.message, entries), now: now, into: &turn.raftEffects)
     }

@@ -109,13 +109,6 @@ struct Proposals: Sendable {
         completed.removeAll(keepingCapacity: true)
         guard !pending.isEmpty else { return }
         pending.complete(index: index, term: term, into: &completed)
-        #if PLANTED_BUGS
-        if planted(.doneAfterTermChange) {
-            for position in completed.indices where completed[position].request.claimCount == 0 {
-                completed[position].isApplied = true
-            }
-        }
-        #endif
     }
 
     /// Removes everything, because this node has lost its leadership. The outcome of the pending commands is unknown.

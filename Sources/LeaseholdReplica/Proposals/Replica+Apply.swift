@@ -22,11 +22,6 @@ extension Replica {
                 // Consensus keeps entries in memory until they are applied.
                 preconditionFailure("entry \(index) is committed and neither applied nor in memory")
             }
-            #if PLANTED_BUGS
-            machine.plantedBugState.steady = now.monotonic
-            machine.plantedBugState.term = raft.log.term(at: index.previous) ?? .zero
-            machine.recordTerm(header.term, logTime: header.logTime)
-            #endif
             do throws(UnsupportedCommandError) {
                 try machine.applyEntry(header, of: raft.log, into: &turn.applyOutput)
             } catch {
@@ -108,9 +103,6 @@ extension Replica {
 
     /// Appends the records of the renewed claims that hold their leases.
     private mutating func appendRecords(ofRenewed claims: Range<Int>, for owner: FairShare.Owner, after start: Int) {
-        #if PLANTED_BUGS
-        if planted(.queuedGrantWithoutRecord) { return }
-        #endif
         for position in claims.clamped(to: turn.applyOutput.renewedClaims.indices) {
             guard case .holding = turn.applyOutput.statuses[position] else { continue }
             appendRecord(
@@ -143,9 +135,6 @@ extension Replica {
         guard let identity = sessions[connection]?.identity.bytes,
             let (token, ttl) = unsafe machine.tenure(ofHolder: claim, identity: identity.span.bytes)
         else { return nil }
-        #if PLANTED_BUGS
-        if planted(.noticeWithoutRecord) { return GrantNotice(claim: claim, token: token, ttl: ttl) }
-        #endif
         let owner = unsafe admission.owner(identity.span.bytes)
         let granted = grantedRecord(of: claim, for: owner, fits: !hasBackpressure(connection))
         return GrantNotice(claim: claim, token: token, ttl: ttl, granted: granted)

@@ -21,7 +21,7 @@ extension Replica {
         do throws(ByteDecodingError) {
             let view = try CommandView(bytes)
             guard isValid(view, bytes, requester, as: identity, now: now) else { return }
-            if isPowerless(identity) {
+            if machine.isPowerless(identity) {
                 return addRead(.outcomeWithoutEntry(bytes.copiedBytes), from: requester, as: identity, now: now)
             }
             if case .renew(let renewals) = view.operation {
@@ -39,7 +39,7 @@ extension Replica {
         _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) -> Bool {
         let changesRights = view.kind == .changeRights
-        if !isVerified(view, for: identity) {
+        if !view.acts(onlyFor: identity) {
             refuseRequest(requester, with: foreignIdentityRefusal(for: identity))
         } else if changesRights, let error = machine.authorizationError(for: view) {
             // Validating a list of rules takes milliseconds, so the right is checked first.
@@ -80,11 +80,6 @@ extension Replica {
     private mutating func propose(
         _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
-        #if PLANTED_BUGS
-        if planted(.duplicateFromMemory), let outcome = machine.recordedOutcome(of: bytes) {
-            return respond(to: requester, fromMemory: outcome)
-        }
-        #endif
         if view.operation.mayGrowState, let refusal = diskRefusal() { return refuseRequest(requester, with: refusal) }
         let (client, owner, time) = (view.header.request.instance, admission.owner(identity), nextLogTime(now: now))
         let work =
@@ -103,9 +98,6 @@ extension Replica {
         if proposals.renewals.isDeferred || view.kind == .changeCredentials { proposeRenewalBatch(now: now) }
         switch raft.propose(.command, payload: bytes, now: now) {
         case .appended(let index, let term):
-            #if PLANTED_BUGS
-            if planted(.auditedAtProposal) { auditProposal(bytes, at: index) }
-            #endif
             let request = PendingProposals.Request(
                 requester: requester, ticket: ticket, growth: PendingGrowth(view),
                 wantedRecordCount: view.wantedRecordCount)
@@ -143,13 +135,6 @@ extension Replica {
 
     // MARK: Identities without rights
 
-    private func isPowerless(_ identity: RawSpan) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.powerlessCommandLogged) { return false }
-        #endif
-        return machine.isPowerless(identity)
-    }
-
     /// Answers a command without an entry, after a quorum has confirmed that this node's state is current.
     ///
     /// A new leader may not have applied the entry that has created a claim, and must not tell its holder that the claim
@@ -169,13 +154,6 @@ extension Replica {
     }
 
     // MARK: Refusals
-
-    private func isVerified(_ command: borrowing CommandView, for identity: RawSpan) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.identityBelieved) { return true }
-        #endif
-        return command.acts(onlyFor: identity)
-    }
 
     /// The refusal of a command that names another identity than that of its connection.
     private func foreignIdentityRefusal(for identity: RawSpan) -> Refusal {
@@ -260,9 +238,6 @@ extension Replica {
     /// Proposes an empty entry if something in the state is due on the log clock, or if much log time has passed since
     /// the last entry. A leader change loses that time (trap 47).
     mutating func proposePulse(now: TimeReading) {
-        #if PLANTED_BUGS
-        if planted(.noPulseWhileIdle) { return }
-        #endif
         guard let clock = raft.leaderLogTime, proposals.pulse.isAllowed(now: now.monotonic), isPulseDue(at: clock)
         else { return }
         let isForDeadline = machine.nextDue.map { $0 <= clock } ?? false
@@ -294,9 +269,6 @@ extension Replica {
     /// If nothing can expire, it is a fraction of the time for which requests are remembered. Nodes tell clients the
     /// log time, and the first request of a client would be refused as expired if that were older.
     private var maxPulseInterval: Nanoseconds {
-        #if PLANTED_BUGS
-        if planted(.pulseOnlyWhenDue) { return .seconds(86_400) }
-        #endif
         if machine.hasPendingDeadlines { return machine.settings.pulse }
         let idle =
             machine.hasJobs || machine.hasExpiringRecords || machine.hasTimedPauses
@@ -306,9 +278,6 @@ extension Replica {
 
     /// When a pulse may be due on the monotonic clock. The log clock is never faster.
     var pulseDeadline: MonotonicTime {
-        #if PLANTED_BUGS
-        if planted(.noPulseWhileIdle) { return .never }
-        #endif
         guard let clock = raft.leaderLogTime, proposals.pulse.inFlight == nil, !raft.isTransferring else {
             return .never
         }

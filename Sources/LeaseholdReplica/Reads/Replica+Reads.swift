@@ -24,12 +24,6 @@ extension Replica {
             }
         }
         if isStale { return respondFromOwnState(to: query, from: requester, as: identity, now: now) }
-        #if PLANTED_BUGS
-        if raft.isLeader, planted(.oldLeaderServesReads) || planted(.tokenCheckedAlone) && operation == .token {
-            respondToRead(query, from: requester, staleness: .zero)
-            return
-        }
-        #endif
         addRead(query, from: requester, as: identity, isUrgent: operation.isUrgent(body), now: now)
     }
 
@@ -132,9 +126,6 @@ extension Replica {
     /// The others wait for the next turn. Their confirmation remains valid: a newer state is still one between request
     /// and response.
     mutating func respondToConfirmedReads() {
-        #if PLANTED_BUGS
-        if planted(.readBeforeApply) { reads.recordApplied(committedIndex) }
-        #endif
         reads.recordApplied(appliedIndex)
         while reads.hasRoomThisTurn, let read = reads.nextConfirmed() {
             let session = sessions[read.requester.connection]

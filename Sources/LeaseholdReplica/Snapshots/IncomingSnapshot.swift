@@ -145,12 +145,8 @@ extension SnapshotMetadata {
     /// The metadata in a snapshot's header. `nil` if its membership is invalid.
     init?(_ header: SnapshotHeader) {
         guard let membership = unsafe try? Membership(payload: header.membership.span.bytes) else { return nil }
-        var term = header.lastTerm
-        #if PLANTED_BUGS
-        if planted(.snapshotWrongTerm) { term = Term(max(1, term.rawValue - 1)) }
-        #endif
         self.init(
-            position: LogPosition(index: header.lastIndex, term: term), logTime: header.logTime,
+            position: LogPosition(index: header.lastIndex, term: header.lastTerm), logTime: header.logTime,
             membershipIndex: header.membershipIndex, membership: membership)
     }
 }

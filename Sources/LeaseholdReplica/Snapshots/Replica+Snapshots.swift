@@ -120,9 +120,6 @@ extension Replica {
             preconditionFailure("consensus installs the snapshot that was just received")
         }
         state.machine.mergeMarks(from: machine)
-        #if PLANTED_BUGS
-        state.machine.plantedBugState.begin(at: configuration.id)
-        #endif
         snapshots.abandonCreation(&machine, &output)
         machine = state.machine
         health.integrity.reset()

@@ -23,10 +23,7 @@ extension SnapshotTransfers {
             return false
         }
         let newest = journal.readableSnapshot?.id
-        var isRecent = newest.map { $0.lastIndex >= index } ?? false
-        #if PLANTED_BUGS
-        if planted(.saveFromStaleSnapshot) { isRecent = newest != nil }
-        #endif
+        let isRecent = newest.map { $0.lastIndex >= index } ?? false
         // A damaged snapshot is not offered. Another one is being created from the state in memory.
         guard isRecent, let id = newest, !isDamaged(id) else {
             return requestSnapshot(atLeast: index, timeout: timeout, requester, &journal, context, &output)

@@ -68,9 +68,6 @@ extension SnapshotTransfers {
     /// all, another node leads, or this one does.
     mutating func abandonStalledIncoming(_ journal: inout Journal, _ context: NodeContext, _ output: inout TurnOutput) {
         guard let id = journal.receivingSnapshot else { return }
-        #if PLANTED_BUGS
-        guard !planted(.partialSnapshotKept) else { return }
-        #endif
         let isObsolete = id.lastIndex <= context.applied.index || context.isLeader
         guard isObsolete || context.now >= incoming.deadline else { return }
         output.hit(.snapshotReceiptAbandoned)

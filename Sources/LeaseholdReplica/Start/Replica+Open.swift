@@ -51,7 +51,7 @@ extension Replica {
             replica.automation.value.hasDivergedBefore = try DirectoryFault.stateDiverged.count(on: &disk) > 1
         }
         if !replica.isInitialized, let seen = try SeenCluster.read(on: &disk) {
-            replica.automation.value.restoreSeenCluster(seen)
+            replica.automation.value.seenCluster = seen
         }
         if wasReplaced { replica.log(.info, "directory_adopted", "this node begins with a new data directory") }
         replica.logStart()
@@ -101,9 +101,6 @@ extension Replica {
                 hashSeed: seeds.next()))
         admission = Admission(limits: configuration.admissionLimits, hashSeed: seeds.next())
         machine = recovered.machine.value
-        #if PLANTED_BUGS
-        machine.plantedBugState.begin(at: configuration.id)
-        #endif
         applied = recovered.applied
 
         let process = Incarnation(max(1, self.random.next()))
@@ -125,9 +122,6 @@ extension Replica {
         audit?.finishRecovery(applied: applied.index, lastIndex: raft.log.lastIndex)
         peers.progress = DirectoryProgress(process: process, batch: journal.lastSyncedBatch)
         peers.isWithdrawn = fault != nil
-        #if PLANTED_BUGS
-        if planted(.rolledBackNodeVotesAgain) { peers.isWithdrawn = false }
-        #endif
         raft.step(
             peers.isWithdrawn ? .stop : .abstain(automation.value.objections.abstains), now: now,
             into: &turn.raftEffects)

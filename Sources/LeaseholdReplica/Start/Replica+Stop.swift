@@ -9,9 +9,6 @@ extension Replica {
     /// ``Declaration/stopWait``.
     package mutating func stop(now: TimeReading) {
         guard stopState == .running else { return }
-        #if PLANTED_BUGS
-        if planted(.stopIgnored) { return }
-        #endif
         let context = automationContext(at: now)
         if !automation.value.beginStopWait(context, &output) { beginStop(now: now) }
     }

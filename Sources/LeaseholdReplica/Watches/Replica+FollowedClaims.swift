@@ -37,9 +37,6 @@ extension Replica {
             case .granted, .ended: break
             case .queued, .updated, .record: continue
             }
-            #if PLANTED_BUGS
-            if planted(.followedClaimNotAnnounced) { continue }
-            #endif
             for requester in watches.removeSubscribers(of: event.claimID) where sessions[requester.connection] != nil {
                 respond(to: requester, with: .changed(grantNotice(of: event.claimID, for: requester.connection)))
             }

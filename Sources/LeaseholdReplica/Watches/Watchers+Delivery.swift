@@ -95,12 +95,6 @@ extension Watchers {
 
     /// Marks a watch as behind, because its client does not read. Once it does, it is sent these events from the log.
     private mutating func markBehind(_ slot: UInt32, events: Range<Int>, through: EventPosition) {
-        #if PLANTED_BUGS
-        if planted(.watchDropsForSlowReader) {
-            (watches[slot].next, watches[slot].deliveredThrough) = (events.upperBound, through)
-            return
-        }
-        #endif
         watches[slot].next = max(watches[slot].next, events.lowerBound)
         watches[slot].isBehind = true
     }

@@ -75,10 +75,7 @@ struct Watches: Sendable {
     ) -> StartResult {
         let position = request.position ?? .end(of: applied)
         if let floor = log.resyncPosition(after: position) { return .compacted(after: position, floor: floor) }
-        var next = log.firstNumber(after: position)
-        #if PLANTED_BUGS
-        if planted(.watchResumesAtWrongIndex), next < log.end { next += 1 }
-        #endif
+        let next = log.firstNumber(after: position)
         let isResumed = next < log.end
         let topic = watchers.add(
             requester.correlation, of: requester.connection, to: request.text, isPrefix: request.isPrefix,

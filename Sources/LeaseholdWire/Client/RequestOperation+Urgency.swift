@@ -12,7 +12,7 @@ extension RequestOperation {
     package func isUrgent(_ body: RawSpan) -> Bool {
         switch self {
         case .command: return CommandTraits(ofEncoded: body)?.priority == .urgent
-        case .get, .records: return Self.isForeignRenewalUrgent && isReadBeforeRenewal(body)
+        case .get, .records: return isReadBeforeRenewal(body)
         case .followClaims, .members: return true
         case .list, .status, .settings, .transfer, .changeMembers, .snapshot, .token, .history, .watch, .cancelWatch,
             .queue, .rights, .credentials, .readIndex, .checkIdentity, .jobs, .assignment, .initialize:
@@ -35,13 +35,6 @@ extension RequestOperation {
             true
         case .transfer, .changeMembers, .snapshot, .cancelWatch, .initialize: false
         }
-    }
-
-    private static var isForeignRenewalUrgent: Bool {
-        #if PLANTED_BUGS
-        if planted(.foreignRenewalsNotUrgent) { return false }
-        #endif
-        return true
     }
 
     private func isReadBeforeRenewal(_ body: RawSpan) -> Bool {

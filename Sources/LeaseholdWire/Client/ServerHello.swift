@@ -55,9 +55,6 @@ package struct ValidityRule: Hashable, Sendable {
     /// client's too slow by ρ.
     package func deadline(sentAt: MonotonicTime, validFor: Nanoseconds) -> MonotonicTime {
         guard validFor > .zero else { return sentAt }
-        #if PLANTED_BUGS
-        if planted(.validityIgnoresDrift) { return Swift.max(sentAt + validFor - Swift.max(margin, .zero), sentAt) }
-        #endif
         let million: UInt64 = 1_000_000
         let drift = UInt64(Swift.min(driftPartsPerMillion, 1_000_000))
         let (high, low) = UInt64(validFor.rawValue).multipliedFullWidth(by: million - drift)

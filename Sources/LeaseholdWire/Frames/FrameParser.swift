@@ -20,9 +20,6 @@ package enum FrameParser {
         let length = Int(load32(received, at: 0))
         guard length >= FrameHeader.byteCount, length <= maxBytes else { return .invalid(.frameLength) }
         guard available >= length else { return .incomplete(total: length) }
-        #if PLANTED_BUGS
-        if planted(.frameChecksumSkipped) { return header(of: received, length) }
-        #endif
         guard FrameChecksum.of(received.extracting(0..<length)) == load32(received, at: 4) else {
             return .invalid(.checksum)
         }

@@ -45,12 +45,6 @@ public struct ClockComparison: Hashable, Sendable {
 
         init(sent: MonotonicTime, reading: MonotonicTime, received: MonotonicTime) {
             (self.sent, self.reading, self.received) = (sent, reading, received)
-            #if PLANTED_BUGS
-            if planted(.clockReadAtMidpoint), received > sent {
-                self.sent = sent + (received - sent) / 2
-                self.received = self.sent
-            }
-            #endif
         }
 
         var width: Nanoseconds { received - sent }

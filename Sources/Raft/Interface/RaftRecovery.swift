@@ -56,12 +56,6 @@ public struct RaftRecovery: Sendable {
     /// Replays a term and vote.
     public mutating func recordHardState(term: Term, votedFor: NodeID?) throws(RecoveryError) {
         guard term >= hardState.term else { throw .termDecreased(term) }
-        #if PLANTED_BUGS
-        if planted(.voteForgottenAtStart) {
-            durableState = HardState(term: term, votedFor: nil)
-            return hardState = durableState
-        }
-        #endif
         hardState = HardState(term: term, votedFor: votedFor)
         durableState = hardState
     }

@@ -21,9 +21,6 @@ struct LogClock: Hashable, Sendable {
     /// Advances the clock to a reading. An earlier reading than the last one changes nothing.
     mutating func advance(to now: MonotonicTime) {
         guard now > lastReading else { return }
-        #if PLANTED_BUGS
-        if planted(.stallCharged) { logTime = logTime + max(.zero, now - lastReading - maxStep) }
-        #endif
         logTime = logTime + min(now - lastReading, maxStep)
         lastReading = now
     }

@@ -55,9 +55,6 @@ struct PersistQueue: Sendable {
             submittedIndex = index
             pendingTruncation = min(pendingTruncation ?? index, index)
         }
-        #if PLANTED_BUGS
-        if planted(.completionWithoutTerm) { return }
-        #endif
         for request in 0..<inFlight.count where inFlight[request].lastIndex > index {
             inFlight[request].lastIndex = index
         }

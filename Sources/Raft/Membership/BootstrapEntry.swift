@@ -55,12 +55,7 @@ public struct BootstrapEntry: Hashable, Sendable {
     ) throws(BootstrapClockError) {
         guard !time.isUnset else { throw .unset }
         guard LogIndex(ticksAt: time) <= .maxFirst else { throw .tooFarAhead }
-        #if PLANTED_BUGS
-        let index = planted(.bootstrapReusesTokens) ? LogIndex(1) : LogIndex(ticksAt: time)
-        #else
-        let index = LogIndex(ticksAt: time)
-        #endif
-        self.init(membership, index: index, wallTime: time, applicationVersion: applicationVersion)
+        self.init(membership, index: LogIndex(ticksAt: time), wallTime: time, applicationVersion: applicationVersion)
     }
 
     /// Decodes the entry from its payload.

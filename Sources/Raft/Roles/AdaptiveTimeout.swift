@@ -17,9 +17,6 @@ struct AdaptiveTimeout: Sendable {
 
         /// One delay at most quadruples the timeout, because it may have been a single pause.
         mutating func record(_ delay: Nanoseconds, minimum: Nanoseconds, at now: MonotonicTime) {
-            #if PLANTED_BUGS
-            if planted(.electionTimeoutFixed) { return }
-            #endif
             let (current, needed) = (max(minimum, value(at: now)), min(delay, limit) * 2 + minimum / 2)
             if needed > current { (peak, peakAt) = (min(needed, current * 4, limit), now) }
         }

@@ -108,15 +108,6 @@ extension LeaderState {
         let count = last - previous
         // An empty log matches at index zero. It learns the index of the first entry from that entry.
         let previous = previous == log.baseIndex ? .zero : previous
-        #if PLANTED_BUGS
-        if planted(.heartbeatCommitsAll), count == 0 {
-            let beat = RaftMessage.Body.appendEntries(
-                previousIndex: previous, previousTerm: log.term(at: previous) ?? .zero, commit: context.commitIndex,
-                round: round, entryCount: 0)
-            let message = RaftMessage(term: context.term, body: beat)
-            return effects.append(.send(to: peers[peer].id, message, entriesFrom: next, source: source))
-        }
-        #endif
         let body = RaftMessage.Body.appendEntries(
             previousIndex: previous, previousTerm: log.term(at: previous) ?? .zero,
             commit: count == 0 ? min(peers[peer].matchIndex, context.commitIndex) : context.commitIndex,

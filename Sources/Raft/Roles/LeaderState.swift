@@ -51,11 +51,6 @@ struct LeaderState: Sendable {
         termStartIndex = log.lastIndex.next
         firstStored = (log.lastIndex, .zero)
         logClock = LogClock(from: log.lastLogTime, at: now, heartbeat: heartbeat)
-        #if PLANTED_BUGS
-        if planted(.leaderKeepsAbsoluteTimes) {
-            logClock = LogClock(from: max(log.lastLogTime, LogTime(now.rawValue)), at: now, heartbeat: heartbeat)
-        }
-        #endif
         peers = membership.members.filter { $0.id != id }
             .map { Progress(id: $0.id, lastIndex: log.lastIndex, at: now) }
         heartbeatDeadline = now
@@ -70,13 +65,6 @@ struct LeaderState: Sendable {
         at now: MonotonicTime, heartbeatInterval: Nanoseconds, electionTimeout: Nanoseconds
     ) -> Bool {
         guard isHeartbeatDue || reads.needsRound else { return false }
-        #if PLANTED_BUGS
-        if planted(.readIDReused), !isHeartbeatDue, round > 0 {
-            reads.assignRound(round)
-            return false
-        }
-        if planted(.noQuorumCheck) { confirmedAt = now }
-        #endif
         round += 1
         heartbeatDeadline = now + heartbeatInterval
         reads.assignRound(round)
@@ -138,18 +126,10 @@ struct LeaderState: Sendable {
             guard match <= log.lastIndex else { return .malformed }
             peers[peer].recordContact(round: answered, at: now)
             let wasReceivingSnapshot = peers[peer].isReceivingSnapshot
-            #if PLANTED_BUGS
-            if planted(.responseAcknowledgesAllSent) {
-                peers[peer].recordMatch(peers[peer].nextIndex.previous, of: log, at: now)
-            }
-            #endif
             peers[peer].recordMatch(match, of: log, at: now)
             return wasReceivingSnapshot && !peers[peer].isReceivingSnapshot ? .snapshotCompleted : .accepted
         case .rejected(let previousIndex, let hintIndex, let hintTerm):
             peers[peer].recordContact(round: answered, at: now)
-            #if PLANTED_BUGS
-            if planted(.nextIndexNeverBackedOff) { return .rejected }
-            #endif
             guard peers[peer].isCurrentRejection(of: previousIndex) else { return .staleRejection }
             // The peer's entries between the hint and the rejected index cannot match. Neither can entries of this log
             // up to the hint with a greater term than the hint's, because the peer's terms there are not greater.

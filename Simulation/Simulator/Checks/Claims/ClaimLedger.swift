@@ -178,9 +178,6 @@ final class ClaimLedger {
         _ header: EntryHeader, _ payload: RawSpan, stampedAt: UInt64, _ findings: inout Findings
     ) {
         guard !isIncomplete, header.index > machine.appliedIndex else { return }
-        #if PLANTED_BUGS
-        machine.recordTerm(header.term, logTime: header.logTime)
-        #endif
         let stamp = EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime)
         let entry = StampedEntry(index: header.index, logTime: header.logTime.rawValue, stampedAt: stampedAt)
         logTime = max(logTime, entry.logTime)

@@ -62,9 +62,6 @@ package enum RecordAction: UInt8, Sendable {
     case vacate = 7
 
     var renewsOrReleases: Bool {
-        #if PLANTED_BUGS
-        if planted(.foreignRenewalsNotUrgent) { return false }
-        #endif
         return self == .renew || self == .release || self == .complete
     }
 }

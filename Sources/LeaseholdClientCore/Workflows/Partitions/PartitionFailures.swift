@@ -71,9 +71,6 @@ struct PartitionFailures: Sendable {
     }
 
     private mutating func decline(_ partition: Int, until end: MonotonicTime) {
-        #if PLANTED_BUGS
-        if planted(.partitionNeverDeclined) { return }
-        #endif
         partitions[partition].declinedUntil = end
         declined.insert(partition)
         deadline = min(deadline, end)

@@ -358,9 +358,6 @@ package struct PartitionWorker: Sendable {
             partitions[partition].phase = .ending
             return .cancel(partition)
         case .running where pendingMoves == nil:
-            #if PLANTED_BUGS
-            if planted(.partitionNeverGivenUp), !isStopping { return nil }
-            #endif
             partitions[partition].phase = .ending
             return .stop(partition)
         case .running, .idle, .ending: return nil

@@ -126,13 +126,8 @@ extension SnapshotDownload {
     private mutating func begin(
         _ found: SnapshotReference, _ events: inout [Event], now: MonotonicTime
     ) -> SnapshotDownloadError? {
-        var minimum = minimumIndex ?? .zero
-        #if PLANTED_BUGS
-        // Turn off the check below, because it would hide the bug that is planted in the node.
-        if planted(.saveFromStaleSnapshot) { minimum = .zero }
-        #endif
         // A correct node never offers a snapshot that is older than the requested index.
-        guard found.index >= minimum else { return .damaged(servers[serverIndex].node) }
+        guard found.index >= (minimumIndex ?? .zero) else { return .damaged(servers[serverIndex].node) }
         if found != reference {
             restartCount += 1
             if restartCount > SnapshotDownloadOptions.maxRestarts { return .tooManyRestarts(servers[serverIndex].node) }

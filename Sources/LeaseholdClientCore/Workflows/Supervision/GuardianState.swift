@@ -121,11 +121,6 @@ package struct GuardianState: Sendable {
     /// Moves the deadlines after a renewal. A command that has already got TERM is still ended, because it may have
     /// aborted its work.
     package mutating func leaseRenewed(_ deadlines: CommandDeadlines) {
-        #if PLANTED_BUGS
-        if planted(.graceAfterDeadline) {
-            return self.deadlines = CommandDeadlines(terminateAt: deadlines.killAt, killAt: deadlines.killAt + grace)
-        }
-        #endif
         if !isFinal { self.deadlines = deadlines }
     }
 
@@ -254,9 +249,6 @@ package struct GuardianState: Sendable {
 
     /// The message for the runner, once all processes of a command with this status have ended.
     package func finalMessage(_ status: ExitStatus) -> GuardianMessage {
-        #if PLANTED_BUGS
-        if planted(.cutOffWorkSucceeds) { return .ended(status, cause ?? .finished) }
-        #endif
         return cutoff.map(GuardianMessage.cutShort) ?? .ended(status, cause ?? .finished)
     }
 

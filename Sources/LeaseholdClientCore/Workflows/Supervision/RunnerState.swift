@@ -69,9 +69,6 @@ package struct RunnerState: Sendable {
 
     /// When the runner kills everything itself, because the guardian has not done so in time.
     package var killDeadline: MonotonicTime {
-        #if PLANTED_BUGS
-        if planted(.runnerTrustsGuardian) { return .never }
-        #endif
         return min(Self.midpoint(deadlines.killAt, heldUntil), lossDeadline, stopDeadline)
     }
 
@@ -173,9 +170,6 @@ package struct RunnerState: Sendable {
 
     /// The guardian has exited, and sends no more messages.
     package mutating func handleGuardianExit() {
-        #if PLANTED_BUGS
-        if planted(.releaseBeforeCommandEnds) { handleAllExited() }
-        #endif
         if outcome == nil { hasLostGuardian = true }
     }
 

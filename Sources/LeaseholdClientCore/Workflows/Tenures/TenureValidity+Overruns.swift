@@ -69,12 +69,6 @@ extension TenureValidity {
             interruptedAt = now
             return .interrupted
         }
-        #if PLANTED_BUGS
-        if planted(.overdueWorkGivenUp) {
-            isHung = true
-            return .hung
-        }
-        #endif
         overdue = OverdueWork(.hung, now: now)
         return .overdue
     }

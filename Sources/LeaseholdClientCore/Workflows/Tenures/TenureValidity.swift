@@ -122,9 +122,6 @@ package struct TenureValidity: Hashable, Sendable {
     /// ended.
     package mutating func beginTransfer(to successor: ClaimID, now: MonotonicTime) -> Bool {
         guard case .held = status(now: now) else { return false }
-        #if PLANTED_BUGS
-        if planted(.transferredLeaseStillHeld) { return true }
-        #endif
         self.successor = successor
         return true
     }

@@ -1,11 +1,6 @@
-#if PLANTED_BUGS
-/// The bug that this process runs with. It only exists in a special build, which proves that the simulator's checks
-/// work.
-///
-/// This is the only global variable of the pure targets, and the tests exempt this folder. It is set once, before a
-/// simulation starts.
+/// The bug that this process runs with. This file becomes part of `LeaseholdBase` in the copy with the planted bugs.
 public enum PlantedBugs {
-    /// The active bug, if any.
+    /// The active bug, if any. It is set before a simulation starts.
     nonisolated(unsafe) public static var active: PlantedBug?
 
     /// Selects the bug of this process.
@@ -14,4 +9,3 @@ public enum PlantedBugs {
 
 /// Returns whether a bug is active.
 @inlinable public func planted(_ bug: PlantedBug) -> Bool { unsafe PlantedBugs.active == bug }
-#endif

@@ -62,6 +62,33 @@ final class DeclaredNodeTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
+    /// The only member in the new list has an ID, but no entry yet. With TLS, it refuses the leader that it does not list.
+    func testListThatDropsAllDataWaitsForTheOperator() throws {
+        try skipUnlessOptimized()
+        var plan = Plan(seed: 11)
+        plan.nodes = 5
+        plan.declared = DeclaredPlan(list: [0, 1, 2], nodes: 5)
+        plan.identities = IdentityPlan()
+        plan.identities?.attackInterval = 0
+        let world = World(plan)
+        world.startAll()
+        XCTAssertTrue(world.run(for: .seconds(10)) { world.nodes.prefix(3).allSatisfy { $0.isReady(at: world.now) } })
+        let learner = world.nodes[2]
+        world.loseDisk(of: learner)
+        world.start(learner)
+        XCTAssertTrue(world.run(for: .seconds(30)) { learner.id == NodeID(4) })
+        world.crash(learner, losingPower: false)
+        for node in world.nodes { world.declare([2, 3, 4], on: node) }
+        world.start(learner)
+        world.run(for: .seconds(60))
+        let messages = world.nodes.map { $0.replica?.automationStatus.message ?? "" }
+        assertAny(messages.prefix(2)) { $0.contains("put node1:7501, node2:7501 back into the list") }
+        assertAll(messages.suffix(3)) { $0.contains("add one to the list") }
+        world.declareEverywhere([2, 3, 4])
+        XCTAssertTrue(world.run(for: .seconds(120)) { world.hasVoters([2, 3, 4]) })
+        XCTAssertEqual(world.violations, [])
+    }
+
     func testTwoLostDisksEndInWaiting() throws {
         try skipUnlessOptimized()
         let world = running()

@@ -86,9 +86,10 @@ extension World {
     }
 
     /// Gives all nodes a list. An empty node joins only through a node of its own list. So while the list names no
-    /// member, its nodes list all machines, as the manual advises.
+    /// member with a log, its nodes list all machines, as `status` advises.
     func declareEverywhere(_ list: [Int]) {
-        let lacksMember = checks.automation.cluster != nil && !list.contains { isMember(nodes[$0]) }
+        let hasMemberWithLog = list.contains { isMember(nodes[$0]) && isIntact(nodes[$0].id) }
+        let lacksMember = checks.automation.cluster != nil && !hasMemberWithLog
         for node in nodes {
             let own = lacksMember && list.contains(node.processIndex) ? Array(nodes.indices) : list
             if node.declared.list != own { declare(own, on: node) }

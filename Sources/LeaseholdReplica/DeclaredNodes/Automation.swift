@@ -168,10 +168,11 @@ struct Automation: Sendable {
             }
             let isLasting = context.leaderless >= AutomationTimes.promotionDelay
             let isAlone = discovery.contacts.contains { $0.report.cluster == own.cluster && $0.report.hasLeader }
+            let lastResort = own.newestMembershipIndex > .zero ? Enrollment.restoreAdvice : Enrollment.missingDataAdvice
             let advice =
                 isAlone
                 ? "other nodes have one, so check the links: leasehold status"
-                : context.membership.isJoint ? context.membership.pendingChange.cause : Enrollment.restoreAdvice
+                : context.membership.isJoint ? context.membership.pendingChange.cause : lastResort
             let message = "this node has no leader, and waits for a majority" + (isLasting ? "; \(advice)" : "")
             return report(.waiting, message, isLogged: isLasting, now: context.now, &output)
         }

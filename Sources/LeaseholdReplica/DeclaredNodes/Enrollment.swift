@@ -46,6 +46,9 @@ struct Enrollment {
     static let restoreAdvice =
         "if a majority has lost its data, restore a backup (manual: operate/backup-and-restore.md)"
 
+    /// For a node that knows its cluster, but no node with a log. That cluster may still work outside the list.
+    static let missingDataAdvice = "start a node that has the cluster's data, or add one to the list; \(restoreAdvice)"
+
     /// Any other remedy would discard writes, or continue below tokens that were granted.
     static let divergenceAdvice =
         "keep all data directories, and run leasehold backup restore (manual: operate/backup-and-restore.md, Two histories)"
@@ -108,9 +111,10 @@ struct Enrollment {
                 "the declared nodes belong to clusters \(ids); \(Self.rivalAdvice)")
         }
         if let report = reports.first {
+            let hasLog = reports.contains { $0.newestMembershipIndex > .zero }
             return .wait(
                 "this node is empty, and waits for a leader of cluster \(report.cluster), to which \(report.peerAddress) "
-                    + "belongs; \(Self.restoreAdvice)")
+                    + "belongs; \(hasLog ? Self.restoreAdvice : Self.missingDataAdvice)")
         }
         if let other = nodeWithData {
             return .wait(

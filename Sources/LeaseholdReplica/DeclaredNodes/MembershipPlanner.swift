@@ -37,7 +37,9 @@ struct MembershipPlanner {
     /// Everything that differs from the list, the most urgent first.
     var steps: [Step] {
         let learners = membership.members.filter { !membership.isVoter($0.id) && isDeclared($0) }
-        return learners.map(step(forLearner:)) + list.names.compactMap(step(forName:)) + [removal].compactMap(\.self)
+        let additions = learners.map(step(forLearner:)) + list.names.compactMap(step(forName:))
+        let isJoining = additions.contains { if case .change(.addLearner, _) = $0 { true } else { false } }
+        return [isJoining ? nil : missingIntroducer].compactMap(\.self) + additions + [removal].compactMap(\.self)
     }
 
     /// The newest report from a member's directory.
@@ -106,6 +108,18 @@ struct MembershipPlanner {
     }
 
     // MARK: New members
+
+    /// A node without a log trusts only the nodes in its list. So if the list has dropped all members that answer, no
+    /// declared node ever receives the data.
+    private var missingIntroducer: Step? {
+        let answering = membership.members.filter { timers.unanswered($0.id) < maxSilence }
+        let receiving = membership.members.filter { timers.catchUp(of: $0.id).isReceivingSnapshot }
+        guard !(answering + receiving).contains(where: isDeclared) else { return nil }
+        let names = answering.map(\.peerAddress).joined(separator: ", ")
+        return .blocked(
+            "no declared node with the cluster's data answers; start one, "
+                + "or put \(names) back into the list of every node until the new nodes vote")
+    }
 
     private func step(forName name: String) -> Step? {
         let members = membership.members.filter { $0.peerAddress == name }

@@ -46,6 +46,21 @@ final class MembershipPlannerTests: XCTestCase {
         XCTAssertTrue(isBlocked(list: "ad"))
     }
 
+    func testListWithoutAnAnsweringMemberNamesTheWayOut() {
+        func first(list: String, silent: [UInt64]) -> MembershipPlanner.Step? {
+            steps(DeclaredScene(list: list, voters: "abc"), after: 5, silent: silent).first
+        }
+        let advice = MembershipPlanner.Step.blocked(
+            "no declared node with the cluster's data answers; start one, "
+                + "or put a, b back into the list of every node until the new nodes vote")
+        XCTAssertEqual(first(list: "cde", silent: [3]), advice)
+        XCTAssertNotEqual(first(list: "bde", silent: [3]), advice)
+        XCTAssertNotEqual(first(list: "ade", silent: [3]), advice)
+        var joining = DeclaredScene(list: "cde", voters: "abc")
+        joining["d"]?.joinRequest = DeclaredScene.cluster
+        XCTAssertFalse(steps(joining, after: 5, silent: [3]).contains(advice))
+    }
+
     func testSilenceAloneRemovesNobody() {
         var scene = DeclaredScene(list: "abcde", voters: "abcde")
         scene["e"] = nil

@@ -1,9 +1,8 @@
-import CommandLineToolkit
 import LeaseholdBase
+import LeaseholdClientCore
 import LeaseholdCommand
 import LeaseholdSystem
 import LeaseholdWire
-import TestSupport
 import XCTest
 
 /// A node that answers handshakes and status requests on its own thread.
@@ -67,6 +66,7 @@ private final class StatusNode: Sendable {
     }
 }
 
+/// The sockets and the clock of a probe. `ProbeStateTests` and `ProbeVerdictTests` have its decisions.
 final class ClusterProbeTests: XCTestCase {
     static let cluster = ClusterID(high: 1, low: 2)
 
@@ -89,65 +89,6 @@ final class ClusterProbeTests: XCTestCase {
         second.stop()
     }
 
-    func testUnreachableNodesAreLeftOut() throws {
-        let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
-        let gone = listener.endpoint
-        _ = consume listener
-        let node = try StatusNode { Self.status(3, at: $0, knowing: [(2, gone)]) }
-        let statuses = try ClusterProbe.statuses(from: [gone, node.endpoint], within: .seconds(20))
-        XCTAssertEqual(statuses.map(\.identity.node), [NodeID(3)])
-        node.stop()
-    }
-
-    func testEndpointsOfDifferentClustersAreRefused() throws {
-        let (here, there) = (ClusterID(high: 1, low: 2), ClusterID(high: 3, low: 4))
-        let ports = (1...4).map { Endpoint.internet(host: "127.0.0.1", port: 7400 + $0) }
-        try ClusterProbe.requireSingleCluster([(ports[0], here), (ports[1], .uninitialized), (ports[2], here)])
-        let failure = assertThrows(CommandError.self) {
-            try ClusterProbe.requireSingleCluster([
-                (ports[0], here), (ports[1], there), (ports[2], here), (ports[3], .uninitialized),
-            ])
-        }
-        XCTAssertEqual(failure?.code, .wrongCluster)
-        XCTAssertEqual(
-            failure?.message,
-            "nothing was done: the endpoints belong to different clusters: 127.0.0.1:7401, 127.0.0.1:7403 to cluster "
-                + "\(here); 127.0.0.1:7402 to cluster \(there); give those of one cluster")
-    }
-
-    func testNodesReportTheirCluster() throws {
-        let node = try StatusNode { Self.status(1, at: $0) }
-        let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
-        let gone = listener.endpoint
-        _ = consume listener
-        let found = try ClusterProbe.clusters(at: [gone, node.endpoint], within: .seconds(20))
-        XCTAssertEqual(found.map(\.endpoint), [node.endpoint])
-        XCTAssertEqual(found.map(\.cluster), [ClusterID(high: 1, low: 2)])
-        node.stop()
-    }
-
-    /// Another cluster may have taken over a member's address, which the user has not given.
-    func testOtherClustersAtMemberAddressesAreLeftOut() throws {
-        let own = Self.status(1, at: .internet(host: "127.0.0.1", port: 7401))
-        var other = Self.status(2, at: .internet(host: "127.0.0.1", port: 7402))
-        other.cluster = ClusterID(high: 3, low: 4)
-        let named = ClusterProbe.FoundNode(
-            endpoint: .internet(host: "127.0.0.1", port: 7401), isNamed: true, status: own)
-        var learnt = ClusterProbe.FoundNode(
-            endpoint: .internet(host: "127.0.0.1", port: 7402), isNamed: false, status: other)
-        XCTAssertEqual(try ClusterProbe.statusesOfSingleCluster([named, learnt]).map(\.identity.node), [NodeID(1)])
-        learnt.isNamed = true
-        assertThrows(CommandError.self) { _ = try ClusterProbe.statusesOfSingleCluster([named, learnt]) }
-    }
-
-    func testSilenceIsNoConfirmation() throws {
-        let silent = try StatusNode { _ in nil }
-        XCTAssertFalse(
-            try ClusterProbe.waitUntilApplied(.zero, in: Self.cluster, at: [silent.endpoint], within: .milliseconds(1))
-                .isComplete)
-        silent.stop()
-    }
-
     func testMemberThatIsDownIsNamedBesideThoseThatConfirm() throws {
         let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
         let gone = listener.endpoint
@@ -157,14 +98,6 @@ final class ClusterProbeTests: XCTestCase {
             .zero, in: Self.cluster, at: [node.endpoint], within: .seconds(20))
         XCTAssertEqual(nodes.applied, [NodeID(3)])
         XCTAssertEqual(nodes.missing, [NodeID(2)])
-        node.stop()
-    }
-
-    func testNodeOfAnotherClusterConfirmsNothing() throws {
-        let node = try StatusNode { Self.status(1, at: $0) }
-        let other = ClusterID(high: 9, low: 9)
-        let nodes = try ClusterProbe.waitUntilApplied(.zero, in: other, at: [node.endpoint], within: .milliseconds(100))
-        XCTAssertEqual(nodes.applied, [])
         node.stop()
     }
 

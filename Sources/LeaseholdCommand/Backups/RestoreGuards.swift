@@ -17,33 +17,27 @@ package struct RestoreGuards {
     package init(isForced: Bool = false) { self.isForced = isForced }
 
     /// A restore would take a voter from a working cluster, and start a second one beside it.
-    ///
-    /// After a disaster, nodes are silent, or their names are gone. But a name server that does not answer may hide a
-    /// working cluster, and so may a node that refuses this command's TLS settings.
     mutating func lookForLeader(among declaration: Declaration) throws(CommandError) {
         guard !isForced else { return }
-        let lookupTime = Nanoseconds.seconds(30)
-        let answerTime = Nanoseconds.seconds(2)
         let addresses = (declaration.list.nodes + [declaration.own]).compactMap { Endpoint($0.clientAddress) }
         let probe = try ClusterProbe.askOrFail(
-            .statusOfMembers, at: addresses, within: lookupTime + answerTime, answerTime: answerTime)
-        survivors = probe.nodes.map(\.status).filter { $0.clientAddress != declaration.own.clientAddress }
-        if let status = probe.nodes.map(\.status).first(where: \.isUpToDate) {
+            .statusOfMembers, at: addresses, within: OldClusterEvidence.timeout,
+            answerTime: OldClusterEvidence.answerTime)
+        let evidence = OldClusterEvidence(probe, ownAddress: declaration.own.clientAddress) {
+            Endpoint($0)?.isConfirmedMissing() == true
+        }
+        survivors = evidence.survivors
+        if let status = evidence.workingNode {
             add(
                 "The node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a leader. This node "
                     + "would start a second cluster, which the other nodes do not join.")
         }
-        for failure in probe.failures where failure.address != declaration.own.clientAddress {
-            guard failure.cause.isAboutSettings, failure.cause != .wrongPort else { continue }
+        for failure in evidence.refusingNodes {
             add(
                 "The node at \(failure.address) is running, but does not say whether it has a leader (\(failure.detail)). "
                     + "Give the same settings as to leasehold serve, or stop all old nodes.")
         }
-        let withoutAddress = probe.dialFailures.filter { $0.failure == .unresolvable }.map(\.endpoint)
-        let hidden = addresses.first { endpoint in
-            probe.isUnresolved(endpoint) || (withoutAddress.contains(endpoint) && !endpoint.isConfirmedMissing())
-        }
-        if let hidden {
+        if let hidden = evidence.hiddenEndpoint {
             add(
                 "No name server has answered for \(hidden), so the old cluster may still be working. Repair the lookup of "
                     + "that name, or make sure that all old nodes have stopped.", .unreachable)

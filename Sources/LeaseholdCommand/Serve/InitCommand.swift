@@ -123,7 +123,7 @@ extension ClusterInitializer {
                 let outcome = record(
                     probe.initializeResponses, from: probe.initializeResponders, askedCount: probe.dialCount)
                 if let outcome { return outcome }
-                mistake = probe.mistake()
+                mistake = probe.mistake().map { CommandError($0) }
             } catch { throw CommandError(error) }
             if let mistake, outcomeAtTimeout != .unknown { throw mistake }
             SystemClocks.sleep(interval)

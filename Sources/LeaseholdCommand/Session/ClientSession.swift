@@ -40,7 +40,7 @@ package struct ClientSession: ~Copyable {
     package init(_ arguments: Arguments, waits: Bool = false, stopMargin: Nanoseconds = .zero) throws(CommandError) {
         let (endpoints, areDefault) = (try arguments.endpoints(), arguments.hasDefaultEndpoints)
         let timeout = try arguments.timeout()
-        var finding = ClusterProbe.Finding.nothing
+        var finding = ProbeState.Finding.nothing
         do throws(CommandError) {
             finding = try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: areDefault, within: timeout)
         } catch {
@@ -53,7 +53,7 @@ package struct ClientSession: ~Copyable {
     /// Creates a client of the cluster at these endpoints.
     init(
         _ endpoints: [Endpoint], _ timeout: Nanoseconds, areDefault: Bool = false, stopMargin: Nanoseconds = .zero,
-        after finding: ClusterProbe.Finding = .nothing
+        after finding: ProbeState.Finding = .nothing
     )
         throws(CommandError)
     {
@@ -64,15 +64,15 @@ package struct ClientSession: ~Copyable {
 
     private init(
         dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ areDefault: Bool, _ stopMargin: Nanoseconds,
-        _ finding: ClusterProbe.Finding
+        _ finding: ProbeState.Finding
     )
         throws(SystemError)
     {
         let certificates: DialCertificates? = try .required()
-        let first: Endpoint? = if case .restored(let endpoint) = finding { endpoint } else { nil }
+        let first: String? = if case .restored(let address) = finding { Endpoint(address)?.description } else { nil }
         var configuration = ClientConfiguration.command(
             endpoints: endpoints.map(\.description), areDefault: areDefault, usesTLS: certificates != nil,
-            stopMargin: stopMargin, firstEndpoint: first?.description, hasSeenSeveralClusters: finding == .ambiguous)
+            stopMargin: stopMargin, firstEndpoint: first, hasSeenSeveralClusters: finding == .ambiguous)
         configuration.requestTimeout = timeout
         let core = ClientCore(
             configuration: configuration, instance: ClientInstance(try SystemRandom.next()),

@@ -61,9 +61,11 @@ package struct NodeHealth: Sendable {
                 "\(address): connection refused; start the node or leasehold dev, or give the node's ADDRESS as an argument"
             )
         }
-        if let mistake = probe.mistake(areDefault: false) { throw mistake }
+        if let mistake = probe.mistake(areDefault: false) { throw CommandError(mistake) }
         status = probe.nodes.first?.status
-        guard status != nil || probe.failures.contains(where: \.cause.hasReachedNode) else { throw probe.error() }
+        guard status != nil || probe.failures.contains(where: \.cause.hasReachedNode) else {
+            throw CommandError(probe.error())
+        }
     }
 
     private static let unknownReason =

@@ -2,7 +2,6 @@ internal import CommandLineToolkit
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdReports
-internal import LeaseholdServer
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -63,17 +62,21 @@ extension ClusterStatus {
             }
             let probe = try ClusterProbe.askOrFail(
                 .statusOfMembers, at: endpoints, within: deadline - SystemClocks.monotonic, answerTime: remaining)
-            if let mistake = probe.mistake(areDefault: arguments.hasDefaultEndpoints) { throw mistake }
+            if let mistake = probe.mistake(areDefault: arguments.hasDefaultEndpoints) { throw CommandError(mistake) }
             // A node that refuses the connection has said why.
             let isRefused = probe.failures.contains { $0.cause.hasReachedNode && $0.cause != .notReady }
-            if probe.nodes.isEmpty, probe.refusals.isEmpty, isRefused { throw probe.error() }
+            if probe.nodes.isEmpty, probe.refusals.isEmpty, isRefused { throw CommandError(probe.error()) }
             // The last probe may have had no time.
-            if !probe.failures.isEmpty || lastError == nil { lastError = probe.error() }
-            for endpoint in probe.refusals where !refused.contains(endpoint) { refused.append(endpoint) }
-            for index in endpoints.indices {
-                errors[index].error = probe.error(at: endpoints[index]) ?? errors[index].error
+            if !probe.failures.isEmpty || lastError == nil { lastError = CommandError(probe.error()) }
+            for endpoint in probe.refusals.compactMap({ Endpoint($0) }) where !refused.contains(endpoint) {
+                refused.append(endpoint)
             }
-            if let status = ClusterStatus(try ClusterProbe.statusesOfSingleCluster(probe.nodes), silent: errors) {
+            for index in endpoints.indices {
+                errors[index].error = probe.linkError(at: errors[index].address) ?? errors[index].error
+            }
+            let statuses: [NodeStatus]
+            do { statuses = try probe.statusesOfSingleCluster() } catch { throw CommandError(error.refusal) }
+            if let status = ClusterStatus(statuses, silent: errors) {
                 guard isAccepted?(status) == false else { return status }
                 guard SystemClocks.monotonic < min(deadline, electionEnd) else { throw .problems(of: status) }
             }
@@ -81,14 +84,6 @@ extension ClusterStatus {
         }
     }
 
-}
-
-extension ClusterProbe {
-    /// Why an endpoint gave no status. Nil if that is not known.
-    fileprivate func error(at endpoint: Endpoint) -> LinkError? {
-        dialFailures.first { $0.endpoint == endpoint }.map { LinkError($0.failure) }
-            ?? failures.first { $0.address == endpoint.description }.map { LinkError(.refused, $0.detail) }
-    }
 }
 
 extension CommandError {

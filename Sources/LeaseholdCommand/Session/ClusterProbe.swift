@@ -48,7 +48,8 @@ package struct ClusterProbe: ~Copyable {
             isInteractive: StandardStream.error.isTerminal, now: SystemClocks.monotonic,
             normalize: { Endpoint($0)?.description })
         var probe = try ClusterProbe(state, certificates: certificates, credential: credential)
-        probe.loop.lookupTimeout = timeout
+        // The probe must give up first. Otherwise a lookup that hangs could be reported as a node that does not answer.
+        probe.loop.lookupTimeout = timeout + .seconds(1)
         try probe.run(names)
         for (endpoint, name) in zip(endpoints, names) where probe.loop.hasLookedUp(endpoint) {
             probe.state.handleLookupAnswer(for: name)

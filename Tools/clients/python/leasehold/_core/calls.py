@@ -128,11 +128,14 @@ def _read_pages(
 
 
 def _read_list(path: str, key: str, parse: Callable[[dict[str, Any]], Value]) -> Call[list[Value]]:
-    return _read_pages(
-        path,
-        lambda answer: [parse(item) for item in answer[key]],
-        lambda pages: [item for page in pages for item in page],
-    )
+    def parse_items(answer: dict[str, Any]) -> Any:
+        # Each result replaces its JSON object at once, so that fewer live objects trigger fewer garbage collections.
+        items = answer[key]
+        for index, item in enumerate(items):
+            items[index] = parse(item)
+        return items
+
+    return _read_pages(path, parse_items, lambda pages: [item for page in pages for item in page])
 
 
 class CallTable:

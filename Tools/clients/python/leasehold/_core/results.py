@@ -144,26 +144,28 @@ def parse_job_run(answer: dict[str, Any]) -> JobRun:
 def parse_holder(answer: dict[str, Any]) -> Holder:
     """Reads an element of `holders` or `members`."""
     revocation = answer.get("revocation")
-    fields = {
-        "label": str(answer["holder"]),
-        "token": int(answer["token"]),
-        "claim_id": str(answer["claim"]),
-        "value": decode_bytes(answer, "value"),
-        "remaining": int(answer["remaining_ms"]) / 1000,
-        "identity": answer.get("identity"),
-        "occurrence": answer.get("occurrence"),
-        "granted_at": _seconds(answer.get("granted_at_ms")),
-        "duration": _seconds(answer.get("duration_ms")),
-        "revocation": parse_revocation(revocation) if revocation else None,
-    }
-    return _create_frozen(Holder, fields)
+    holder, fields = _allocate(Holder)
+    fields["label"] = str(answer["holder"])
+    fields["token"] = int(answer["token"])
+    fields["claim_id"] = str(answer["claim"])
+    fields["value"] = decode_bytes(answer, "value")
+    fields["remaining"] = int(answer["remaining_ms"]) / 1000
+    fields["identity"] = answer.get("identity")
+    fields["occurrence"] = answer.get("occurrence")
+    fields["granted_at"] = _seconds(answer.get("granted_at_ms"))
+    fields["duration"] = _seconds(answer.get("duration_ms"))
+    fields["revocation"] = parse_revocation(revocation) if revocation else None
+    return holder
 
 
-def _create_frozen(kind: type[Value], fields: dict[str, Any]) -> Value:
-    """Takes all fields. The initializer of a frozen dataclass makes a call for each, which slows long lists."""
+def _allocate(kind: type[Value]) -> tuple[Value, dict[str, Any]]:
+    """Returns an instance of a frozen dataclass and its dictionary, in which the caller must set all fields.
+
+    The initializer would make a call for each field, which slows long lists. Unlike a new dictionary, this one shares
+    its keys with the other instances, so it is smaller and quicker to create.
+    """
     result = object.__new__(kind)
-    object.__setattr__(result, "__dict__", fields)
-    return result
+    return result, result.__dict__
 
 
 def _seconds(milliseconds: int | None) -> float | None:
@@ -196,15 +198,15 @@ def paused_error(lease: LeaseStatus) -> LeaseholdError | None:
 def parse_lease(answer: dict[str, Any]) -> LeaseStatus:
     """Reads the status of a lease."""
     version = answer["record_version"]
-    fields = {
-        "name": str(answer["name"]),
-        "holders": tuple(map(parse_holder, answer["holders"])),
-        "waiter_count": int(answer["waiter_count"]),
-        "record_version": None if version is None else int(version),
-        "position": str(int(answer["index"])),
-        "pauses": tuple(map(_parse_pause, answer.get("pauses") or ())),
-    }
-    return _create_frozen(LeaseStatus, fields)
+    pauses = answer.get("pauses")
+    lease, fields = _allocate(LeaseStatus)
+    fields["name"] = str(answer["name"])
+    fields["holders"] = tuple(map(parse_holder, answer["holders"]))
+    fields["waiter_count"] = int(answer["waiter_count"])
+    fields["record_version"] = None if version is None else int(version)
+    fields["position"] = str(int(answer["index"]))
+    fields["pauses"] = tuple(map(_parse_pause, pauses)) if pauses else ()
+    return lease
 
 
 def parse_listed_record(answer: dict[str, Any]) -> Record:

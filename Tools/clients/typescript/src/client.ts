@@ -11,7 +11,7 @@ import { logWarning } from "./log.js";
 import { observe } from "./observe.js";
 import { DAY_MS } from "./occurrence.js";
 import { PartitionWorker } from "./partition-worker.js";
-import { checkToken, getLease, getMembers, listLeases, listRecords } from "./reads.js";
+import { checkToken, flatten, getLease, getMembers, leasePages, recordPages } from "./reads.js";
 import { readRecord, writeRecord } from "./records.js";
 import { register } from "./registration.js";
 import { type HoldOptions, heldUnder, hold, holdOne, withScope } from "./scope.js";
@@ -223,7 +223,7 @@ export class ClusterClient {
 
   /** Reads the held leases whose names begin with a prefix, in byte order. Each has at most 1,000 of its holders. */
   list(prefix = "", options: CallOptions = {}): AsyncGenerator<LeaseStatus, void, undefined> {
-    return this.#iterate(options, (signal) => listLeases(this.#session.requests, checkPrefix(prefix), signal));
+    return flatten(this.#iterate(options, (signal) => leasePages(this.#session.requests, checkPrefix(prefix), signal)));
   }
 
   /**
@@ -278,7 +278,9 @@ export class ClusterClient {
 
   /** Reads the records whose names begin with a prefix, in byte order. */
   listRecords(prefix = "", options: CallOptions = {}): AsyncGenerator<LeaseRecord, void, undefined> {
-    return this.#iterate(options, (signal) => listRecords(this.#session.requests, checkPrefix(prefix), signal));
+    return flatten(
+      this.#iterate(options, (signal) => recordPages(this.#session.requests, checkPrefix(prefix), signal)),
+    );
   }
 
   /**

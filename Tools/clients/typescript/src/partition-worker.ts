@@ -10,9 +10,9 @@ import { Alarm, ChildController, doNothing, pause, waitFor } from "./signals.js"
 import type { Lease, Partition, RetryOptions } from "./types.js";
 import {
   asArray,
-  asBigInt,
   asDigits,
   asInteger,
+  asLogIndex,
   claimIndex,
   formatDuration,
   optional,
@@ -35,7 +35,7 @@ function parseAssignment(response: Response) {
     workersVersion: asDigits(body.workers_version),
     version: asDigits(body.version),
     rollCall: optional(body.roll_call, asDigits),
-    index: asBigInt(body.index),
+    index: BigInt(asLogIndex(body.index)),
   };
 }
 

@@ -5,8 +5,8 @@ import type { Requests } from "./requests.js";
 import type { LeaseHolder, LeaseRecord, LeaseStatus, TokenStatus } from "./types.js";
 import {
   asArray,
-  asDigits,
   asInteger,
+  asLogIndex,
   asObject,
   asString,
   type JSONObject,
@@ -52,7 +52,7 @@ function parseLease(value: unknown): LeaseStatus {
     holders: asArray(lease.holders).map(parseHolder),
     waiterCount: asInteger(lease.waiter_count),
     pauses: (optional(lease.pauses, asArray) ?? []).map(parsePause),
-    position: asDigits(lease.index),
+    position: asLogIndex(lease.index),
   };
 }
 
@@ -120,20 +120,16 @@ export async function getMembers(requests: Requests, name: string, signal: Abort
   return members;
 }
 
-export async function* listLeases(
-  requests: Requests,
-  prefix: string,
-  signal: AbortSignal,
-): AsyncGenerator<LeaseStatus> {
-  const parse = (body: JSONObject) => asArray(body.leases).map(parseLease);
-  for await (const page of pages(requests, "leases", { prefix }, signal, parse)) yield* page;
+export function leasePages(requests: Requests, prefix: string, signal: AbortSignal): AsyncGenerator<LeaseStatus[]> {
+  return pages(requests, "leases", { prefix }, signal, (body) => asArray(body.leases).map(parseLease));
 }
 
-export async function* listRecords(
-  requests: Requests,
-  prefix: string,
-  signal: AbortSignal,
-): AsyncGenerator<LeaseRecord> {
+export function recordPages(requests: Requests, prefix: string, signal: AbortSignal): AsyncGenerator<LeaseRecord[]> {
   const parse = (body: JSONObject) => asArray(body.records).map(parseRecord);
-  for await (const page of pages(requests, "records", { prefix, content: "true" }, signal, parse)) yield* page;
+  return pages(requests, "records", { prefix, content: "true" }, signal, parse);
+}
+
+/** Yields the items of all pages. Apply it last, because each generator that passes an item on creates promises. */
+export async function* flatten<T>(source: AsyncIterable<T[]>): AsyncGenerator<T, void, undefined> {
+  for await (const page of source) for (const item of page) yield item;
 }

@@ -53,6 +53,11 @@ export function asDigits(value: unknown): string {
   return value;
 }
 
+/** Returns the digits of a log index, which `parseBody` leaves as a number unless it is very large. */
+export function asLogIndex(value: unknown): string {
+  return asDigits(Number.isSafeInteger(value) ? String(value) : value);
+}
+
 export function asBigInt(value: unknown): bigint {
   return BigInt(asDigits(value));
 }
@@ -83,7 +88,8 @@ export function decodeText(bytes: Uint8Array): string {
 
 export function parseBody(response: Response): JSONObject {
   // A log index is a JSON number, and can exceed 2^53. Inside a string, the second quote would be escaped.
-  return asObject(JSON.parse(decodeText(response.body).replace(/"index":\s*(\d+)/g, '"index":"$1"')));
+  // An index below 9e15 is exact as a number. To quote those too would copy every page of a list.
+  return asObject(JSON.parse(decodeText(response.body).replace(/"index":\s*(\d{17,}|9\d{15})/g, '"index":"$1"')));
 }
 
 /** Without a known class, the status decides (rule 26). An error inside a successful response has no status. */

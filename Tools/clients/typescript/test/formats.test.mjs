@@ -3,11 +3,21 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { EventStreamParser } from "../dist/event-stream.js";
 import { resolveSettings } from "../dist/settings.js";
-import { parseBody, parseHolder } from "../dist/wire.js";
+import { asLogIndex, parseBody, parseHolder } from "../dist/wire.js";
 
 test("a log index keeps all its digits, and values stay as they are", () => {
   const body = Buffer.from('{"value": "\\"index\\": 1", "index": 9007199254740993}');
   assert.deepEqual(parseBody({ body }), { value: '"index": 1', index: "9007199254740993" });
+});
+
+test("a log index of any size is exact, and a malformed one is refused", () => {
+  const read = (text) => asLogIndex(parseBody({ body: Buffer.from(`{"index": ${text}}`) }).index);
+  for (const index of [0n, 9n * 10n ** 15n - 1n, 9n * 10n ** 15n, 2n ** 53n + 1n, 10n ** 16n + 1n, 2n ** 64n - 1n]) {
+    assert.equal(read(index), String(index));
+  }
+  for (const text of ["-1", "1.5", "1e17", "null", "true", "[1]", '"x"', "1".repeat(21)]) {
+    assert.throws(() => read(text), TypeError, text);
+  }
 });
 
 test("events survive any split of the stream", () => {

@@ -20,7 +20,7 @@ struct PurityTests {
     /// Justified exceptions: the reasons above that do not apply to a file.
     static let exceptions: [String: Set<String>] = [
         // Copies share memory that does not change while it is shared.
-        "Sources/LeaseholdBase/Collections/PagedMemory.swift": ["shares state"],
+        "Sources/LeaseholdBase/Collections/PagedMemory.swift": ["shares state"]
     ]
 
     static func offences(in code: Code) throws -> [String] {

@@ -25,6 +25,7 @@
         Self.symbol(key, Int(byte)) & mask != 0
     }
 
+    /// Returns whether this bit comes before another one in a key.
     @inlinable public func precedes(_ other: CriticalBit) -> Bool {
         byte != other.byte ? byte < other.byte : mask > other.mask
     }

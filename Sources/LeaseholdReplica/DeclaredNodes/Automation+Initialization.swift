@@ -58,7 +58,9 @@ extension Automation {
     // MARK: The first entry
 
     /// Creates the first entry from the reports of the declared nodes. Returns nil if they make no valid membership.
-    private func createFirstEntry(seed: UInt64, _ context: AutomationContext) throws(BootstrapClockError) -> BootstrapEntry? {
+    private func createFirstEntry(seed: UInt64, _ context: AutomationContext) throws(BootstrapClockError)
+        -> BootstrapEntry?
+    {
         let own = ownReport(context)
         let reports = declaration.list.names.compactMap {
             $0 == own.peerAddress ? own : discovery.contact(named: $0)?.report

@@ -1,7 +1,4 @@
-"""Inserts the bugs of Simulation/Planted into a copy of the package. The README there describes their entries.
-
-Usage: python3 planted_bugs.py DIRECTORY
-"""
+"""Inserts the bugs of Simulation/Planted into a copy of the package. The README there describes their entries."""
 
 import json
 import re
@@ -14,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 TOP = Path(__file__).resolve().parents[2]
+COPY = TOP / ".build/planted"
 #: What the build of the simulator reads.
 COPIED = ["Package.swift", "Sources/**/*", "Simulation/**/*.swift"]
 POSITIONS = ("before", "after", "replace")
@@ -71,7 +69,7 @@ def read_bug(origin: Path, keys: dict[str, Any]) -> Bug:
     try:
         bug = Bug(origin=origin, edits=[read_edit(edit) for edit in keys.pop("edit", [])], **keys)
     except TypeError as error:
-        raise EntryError(f"{origin}: {keys.get('name')}: a key is missing or unknown: {error}") from None
+        raise EntryError(f"{origin}: {keys.get('name')}: a key is missing or unknown ({error})") from None
     if not any(f"planted(.{bug.case})" in edit.code for edit in bug.edits):
         raise EntryError(f"{origin}: {bug.name}: no edit contains planted(.{bug.case}), so the bug could never be found")
     return bug
@@ -176,4 +174,4 @@ def write_copy(top: Path, copy: Path) -> None:
 
 
 if __name__ == "__main__":
-    write_copy(TOP, Path(sys.argv[1]))
+    write_copy(TOP, COPY)

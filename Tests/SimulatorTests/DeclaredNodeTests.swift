@@ -82,7 +82,7 @@ final class DeclaredNodeTests: XCTestCase {
         world.start(learner)
         world.run(for: .seconds(60))
         let messages = world.nodes.map { $0.replica?.automationStatus.message ?? "" }
-        assertAny(messages.prefix(2)) { $0.contains("put node1:7501, node2:7501 back into the list") }
+        assertAny(messages.prefix(2)) { $0.contains("put node1:7401, node2:7401 back into the list") }
         assertAll(messages.suffix(3)) { $0.contains("add one to the list") }
         world.declareEverywhere([2, 3, 4])
         XCTAssertTrue(world.run(for: .seconds(120)) { world.hasVoters([2, 3, 4]) })

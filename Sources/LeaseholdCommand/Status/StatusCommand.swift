@@ -96,7 +96,8 @@ extension CommandError {
             "the cluster is not initialized: empty nodes are running at \(list(running))"
                 + (silent.isEmpty ? "" : ", and none answers at \(list(silent))")
                 + ". A new cluster needs all its nodes, and then leasehold init. If the cluster has run before, do not "
-                + "run init: mount its volumes, or restore a backup. The log of each node says what it waits for"
+                + "run init: mount its volumes, add its running nodes to --nodes, or restore a backup. "
+                + "The log of each node says what it waits for"
         )
     }
 

@@ -118,7 +118,7 @@ struct Enrollment {
         }
         if let other = nodeWithData {
             return .wait(
-                "\(other.peerAddress) declares this node for cluster \(other.cluster); add it to this node's list")
+                "\(other.clientAddress) declares this node for cluster \(other.cluster); add it to this node's list")
         }
         if let node = nodeThatSawCluster {
             return .wait(

@@ -115,10 +115,11 @@ struct MembershipPlanner {
         let answering = membership.members.filter { timers.unanswered($0.id) < maxSilence }
         let receiving = membership.members.filter { timers.catchUp(of: $0.id).isReceivingSnapshot }
         guard !(answering + receiving).contains(where: isDeclared) else { return nil }
-        let names = answering.map(\.peerAddress).joined(separator: ", ")
+        // A list has the ports for clients.
+        let names = answering.map(\.clientAddress).joined(separator: ", ")
         return .blocked(
-            "no declared node with the cluster's data answers; start one, "
-                + "or put \(names) back into the list of every node until the new nodes vote")
+            "no declared node with the cluster's data answers; unless one is merely down, "
+                + "put \(names) back into the list of every node until the new nodes vote")
     }
 
     private func step(forName name: String) -> Step? {

@@ -51,8 +51,8 @@ final class MembershipPlannerTests: XCTestCase {
             steps(DeclaredScene(list: list, voters: "abc"), after: 5, silent: silent).first
         }
         let advice = MembershipPlanner.Step.blocked(
-            "no declared node with the cluster's data answers; start one, "
-                + "or put a, b back into the list of every node until the new nodes vote")
+            "no declared node with the cluster's data answers; unless one is merely down, "
+                + "put client-a, client-b back into the list of every node until the new nodes vote")
         XCTAssertEqual(first(list: "cde", silent: [3]), advice)
         XCTAssertNotEqual(first(list: "bde", silent: [3]), advice)
         XCTAssertNotEqual(first(list: "ade", silent: [3]), advice)

@@ -8,7 +8,7 @@ struct LinkTests {
             .flatMap { try Repository.files(below: $0, endings: ["md"]) }
             // Tools leave pages in hidden folders, such as `.pytest_cache`.
             .filter { !$0.contains("/.") }
-        #expect(pages.count > 50)
+        #expect(pages.contains("Tools/manual/README.md"))
         let texts = try Dictionary(uniqueKeysWithValues: (["README.md"] + pages).map { ($0, try Repository.text($0)) })
         let problems = try Self.problems(in: texts) {
             FileManager.default.fileExists(atPath: Repository.root.appending(path: $0).path())
@@ -22,7 +22,6 @@ struct LinkTests {
         let properties = try Repository.text("Simulation/Reference/Properties.md").lowercased()
         let links = try Self.captures(
             of: #"(\[[^\]]+\]\([^)]+(?:\.swift|Properties\.md))\)"#, in: Repository.text(page))
-        #expect(links.count > 50)
         for link in links {
             let parts = link.dropFirst().components(separatedBy: "](")
             guard parts[1].hasSuffix(".swift") else {

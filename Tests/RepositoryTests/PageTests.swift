@@ -1,15 +1,8 @@
 import Foundation
 import Testing
 
-/// Checks what the documentation tool does not: the README, and the program that a page shows as a whole.
+/// Checks what the documentation tool does not: the lists of pages, and the program that a page shows as a whole.
 struct PageTests {
-    /// `Tests/EndToEnd/clients/test_examples.py` runs this program.
-    @Test func readmeShowsTheWholeWorker() throws {
-        let page = try Repository.text("README.md")
-        let program = try Repository.text("Tools/examples/worker/main.swift")
-        #expect(page.contains("```swift\n\(program)```\n"))
-    }
-
     /// `Tests/EndToEnd/clients/test_swift_server.py` builds and runs these files.
     @Test(arguments: ["main.swift", "LeaseAdapters.swift"]) func serverPageShowsTheWholeProgram(file: String) throws {
         let page = try Repository.text("Sources/Leasehold/Leasehold.docc/SwiftServer.md")

@@ -11,7 +11,8 @@ import time
 import pytest
 
 from harness import libraries, packages, postgres, processes, swift_package
-from harness.deployment import block, succeed
+from harness.deployment import succeed
+from harness.examples import example
 from harness.gateway import start_http
 from harness.paths import BUILD, TOP
 from harness.ports import free_base
@@ -20,7 +21,6 @@ from harness.timing import say, wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(1700)]
 
-PAGE = "use/consumers.md"
 SECONDS, PARTITIONS, POISONED, POISON_POSITION = 600, 18, 7, 10
 HEALTHY = set(range(PARTITIONS)) - {POISONED}
 HANG_SECONDS = 70
@@ -58,10 +58,10 @@ def build_consumers():
     """Returns the command of each consumer."""
     folder, tools = BUILD / "consumers", libraries.tool_environment()
     for path, text in {
-        "main.go": block(PAGE, "package main"),
+        "main.go": example("consumer.go"),
         "go.mod": GO_MODULE,
-        "consumer.mjs": block(PAGE, "import pg"),
-        "Sources/billing/main.swift": block(PAGE, "import Foundation"),
+        "consumer.mjs": example("consumer.js"),
+        "Sources/billing/main.swift": example("consumer.swift"),
         "Package.swift": swift_package.first_package(),
     }.items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
@@ -71,12 +71,12 @@ def build_consumers():
     succeed(["ln", "-sfn", packages.node_modules("node-pg") / "pg", folder / "node_modules/pg"])
     succeed(["swift", "build", "--product", "billing"], 900, cwd=folder)
     return {
-        "threads": [sys.executable, "-Bc", block(PAGE, "psycopg.connect")],
-        "asyncio": [sys.executable, "-Bc", block(PAGE, "AsyncConnection")],
+        "threads": [sys.executable, "-Bc", example("consumer.python")],
+        "asyncio": [sys.executable, "-Bc", example("consumer.asyncio")],
         "golang": [folder / "consumer"],
         "typescript": [packages.installed("languages") / "bin/node", folder / "consumer.mjs"],
         "swift": [folder / ".build/debug/billing"],
-        "shell": ["sh", "-c", block(PAGE, "leasehold run")],
+        "shell": ["sh", "-c", example("consumer.sh")],
     }
 
 
@@ -96,7 +96,7 @@ class Group:
             PGSSLMODE="disable",
         )
         self.start_database()
-        self.query(block(PAGE, "CREATE TABLE") + INSTRUMENTS)
+        self.query(example("consumer-tables") + INSTRUMENTS)
         self.consumers = {name: self.start(name) for name in self.commands}
 
     def start_database(self):

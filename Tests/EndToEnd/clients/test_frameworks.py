@@ -19,7 +19,8 @@ import pytest
 
 from harness import manual, packages, postgres, processes
 from harness.command_line import CommandLine
-from harness.deployment import block, succeed
+from harness.deployment import succeed
+from harness.examples import example, pages
 from harness.gateway import API, Caller, paused, queue_length, start_http
 from harness.ports import free_base
 from harness.python_client import environment
@@ -27,8 +28,7 @@ from harness.timing import boot_time, in_time, wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(600)]
 
-PAGE = "use/frameworks.md"
-WEB_SERVER = block(PAGE, "def campaign")
+WEB_SERVER = example("fastapi")
 SCHEDULER = "services/web-scheduler"
 #: The work of each recipe takes 2 s. With this limit in seconds, a successor cannot have waited for the TTL of 15 s.
 TAKEOVER = 7
@@ -157,8 +157,8 @@ def site(stage):
 
 
 def printed(command):
-    """The words of a command that the text of the page names."""
-    assert f"`{command}`" in (manual.MANUAL / PAGE).read_text()
+    """The words of a command that the text of a page names."""
+    assert any(f"`{command}`" in page.read_text() for page in pages())
     return command.split()
 
 
@@ -204,7 +204,7 @@ def fastapi(site):
 @pytest.fixture
 def django(stage, site):
     port = str(free_base() + 1)
-    site.write(DJANGO_PROJECT | {"mysite/views.py": block(PAGE, "non_atomic_requests")})
+    site.write(DJANGO_PROJECT | {"mysite/views.py": example("django")})
     site.variables |= {"DJANGO_SETTINGS_MODULE": "mysite.settings", "PGPORT": port}
     table = "CREATE TABLE mysite_account (id int PRIMARY KEY, balance int); INSERT INTO mysite_account VALUES (1, 0)"
     with postgres.running_postgres(stage, port) as host:
@@ -214,12 +214,12 @@ def django(stage, site):
 
 @pytest.fixture(scope="module")
 def nodejs(tmp_path_factory, binary):
-    return manual.build("js", block(PAGE, "createServer"), tmp_path_factory.mktemp("js"), binary), "/", "tickets/next"
+    return manual.build("js", example("node-server"), tmp_path_factory.mktemp("js"), binary), "/", "tickets/next"
 
 
 @pytest.fixture(scope="module")
 def golang(tmp_path_factory, binary):
-    return manual.build("go", block(PAGE, "ListenAndServe"), tmp_path_factory.mktemp("go"), binary), "/receipts", "receipts/next"
+    return manual.build("go", example("go-server"), tmp_path_factory.mktemp("go"), binary), "/receipts", "receipts/next"
 
 
 @pytest.mark.parametrize("recipe", ["fastapi", "django", "nodejs", "golang"])
@@ -270,7 +270,7 @@ def start_uvicorn(site, program=WEB_SERVER):
 
 
 def test_printed_test_of_fastapi_leaves_the_real_cluster_alone(site):
-    test = block(PAGE, "TestClient")
+    test = example("fastapi-test")
     site.write({"app.py": WEB_SERVER, "test_first.py": test, "test_second.py": test})
     command = [sys.executable, "-m", "pytest", "-q", "-p", "leasehold.testing.fixtures", "test_first.py", "test_second.py"]
     tests = site.start(command, PYTHONPATH=f"{site.variables['PYTHONPATH']}:{packages.installed('pytest')}")
@@ -326,7 +326,7 @@ def test_web_server_that_cannot_lead_ends(site):
 
 
 def test_lease_around_a_lifespan_outlasts_the_last_request_and_its_loss_ends_the_server(site):
-    name, program = "services/ledger", block(PAGE, "exit_process")
+    name, program = "services/ledger", example("fastapi-single")
     old = listening(start_uvicorn(site, program))
     new = start_uvicorn(site, program)
     site.wait_for_waiters(name, 1)
@@ -347,7 +347,7 @@ class Celery:
 
     def __init__(self, site):
         self.site = site
-        site.write({"tasks.py": block(PAGE, "autoretry_for"), "settings.py": CELERY_SETTINGS})
+        site.write({"tasks.py": example("celery-task"), "settings.py": CELERY_SETTINGS})
         site.variables |= {"CELERY_BROKER_URL": "filesystem://", "CELERY_CONFIG_MODULE": "settings"}
 
     def start(self, command, queue):
@@ -385,7 +385,7 @@ def test_celery_runs_each_task_once_through_a_loss_a_reload_and_a_deployment(sit
 
 
 def test_celery_under_run_finishes_its_task_at_a_reload_and_a_deployment_and_ends_at_a_loss(site):
-    celery, name, command = Celery(site), "services/billing-worker", ["sh", "-c", block(PAGE, "leasehold run")]
+    celery, name, command = Celery(site), "services/billing-worker", ["sh", "-c", example("celery-worker")]
     old = celery.start(command, "old")
     wait_for(lambda: site.holder(name), 30, "the first worker")
     new = celery.start(command, "new")
@@ -423,7 +423,7 @@ def test_forked_workers_of_celery_take_turns(site):
 def test_gunicorn_runs_one_scheduler_through_a_reload_a_deployment_and_a_loss(site):
     name, command = "services/reminders", printed("gunicorn mysite.wsgi --workers 2")
     application = "from wsgiref.simple_server import demo_app as application"
-    site.write({"gunicorn.conf.py": block(PAGE, "BackgroundScheduler"), "mysite/wsgi.py": application})
+    site.write({"gunicorn.conf.py": example("gunicorn-scheduler"), "mysite/wsgi.py": application})
 
     def reminders():
         output = "".join(server.log.read_text() for server in site.started)
@@ -475,9 +475,9 @@ def test_schedulers_in_two_instances_run_each_firing_once(stage, tmp_path_factor
     cluster = start_http(stage)
     # The recipes run together, because each firing takes a minute.
     recipes = [
-        start_twice("go", block(PAGE, "robfig/cron")),
-        start_twice("go", block(PAGE, "go-co-op/gocron")),
-        start_twice("js", block(PAGE, "setInterval")),
+        start_twice("go", example("go-robfig-cron")),
+        start_twice("go", example("go-gocron")),
+        start_twice("js", example("node-scheduler")),
     ]
     wait_for(lambda: all(map(has_run_twice_and_skipped, recipes)), 200, "two firings of each scheduler", interval=1)
     for instances in recipes:

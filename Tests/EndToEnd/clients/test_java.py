@@ -6,14 +6,13 @@ import shutil
 import pytest
 
 from harness import processes
-from harness.deployment import block
+from harness.examples import example
 from harness.manual import TIMEOUT, Program
 from harness.paths import TOP
 from harness.timing import avoid_midnight, wait_for
 
 pytestmark = pytest.mark.nightly
 
-PAGE = "clients/java.md"
 EXAMPLE = TOP / "Tools/examples/java/LeaseholdRun.java"
 LEASE, JOB = "workers/newsletter", "reports/sales"
 LEADING = r"leading with token (\d+)\n"
@@ -30,8 +29,8 @@ ENDINGS = {
 @pytest.fixture(scope="module")
 def classes(tmp_path_factory):
     assert shutil.which("javac"), "javac is missing: install a JDK, version 17 or later"
-    folder, report = tmp_path_factory.mktemp("java"), block(PAGE, "class Report")
-    sources = {"Leader": block(PAGE, "class Leader"), "Report": report}
+    folder, report = tmp_path_factory.mktemp("java"), example("java-job")
+    sources = {"Leader": example("java-leader"), "Report": report}
     for name, ending in ENDINGS.items():
         sources[name] = report.replace("class Report", f"class {name}").replace("occurrence());", f"occurrence()); {ending}")
     for name, source in sources.items():
@@ -70,7 +69,7 @@ def pair(start, line):
 def test_command_of_the_page_starts_a_leader(classes, stage, cluster):
     for source in (EXAMPLE, classes / "Leader.java"):
         shutil.copy(source, stage.directory)
-    Program(["bash", "-c", block(PAGE, "javac").replace("&& java", "&& exec java")], stage, cluster).wait_for(LEADING)
+    Program(["bash", "-c", example("java-compile").replace("&& java", "&& exec java")], stage, cluster).wait_for(LEADING)
 
 
 def test_revoked_leader_stops_and_campaigns_again(pair, line):

@@ -1,6 +1,5 @@
 """Runs the examples of the task pages and the guides as printed. Only addresses and paths are replaced."""
 
-import ast
 import contextlib
 import http.client
 import json
@@ -11,48 +10,23 @@ import signal
 
 import pytest
 
-from harness import helm, libraries, manual
+from harness import libraries, manual
 from harness.cluster import Cluster
-from harness.deployment import block
-from harness.manual import LIBRARIES, MANUAL, TIMEOUT, Program, examples, run_tool
-from harness.paths import BUILD, TESTS, TOP
+from harness.examples import all_examples, example, variants
+from harness.manual import LIBRARIES, TIMEOUT, Program, run_tool
+from harness.paths import BUILD, TOP
 from harness.timing import avoid_midnight, wait_for
 
 #: The first build also compiles Go's standard library.
 pytestmark = pytest.mark.timeout(600)
 
-TABS = {"Shell": "sh", "Swift": "swift", "Python": "python", "Go": "go", "TypeScript": "js"}
-#: The tests of these pages take all their examples, and so notice a new one.
-RUN_WHOLE = {"tutorial.md", "clients/python.md", "reference/commands.md"}
-PAGES = sorted({os.path.relpath(path, MANUAL) for path in (*MANUAL.rglob("*.md"), *LIBRARIES.glob("*/README.md"))} - RUN_WHOLE)
-#: The page, heading, language and number of each example that a test of this file starts.
-RUN_HERE = set()
-#: The examples that no test runs as printed, by page and words, with the reason.
-NOT_RUN = {
-    ("deploy/containers.md", "docker load"): "needs Docker; skopeo reads the archive",
-    ("deploy/containers.md", "docker build"): "needs Docker; hadolint checks the file",
-    ("deploy/kubernetes.md", "kind: Certificate"): "needs the images of cert-manager; test_chart.py checks it against the schema",
-    ("deploy/verifying.md", "--certificate-identity"): "only GitHub can sign with this identity",
-    ("deploy/verifying.md", "gh attestation"): "only GitHub can attest a build",
-    ("reference/platforms.md", "brew install"): "needs a Mac",
-    ("reference/performance.md", "compare/run"): "takes minutes; the long check `comparison` runs short rounds",
-    ("reference/comparison.md", "compare/run"): "rewrites its page; the long check `comparison` runs short rounds",
-}
-#: The pages that use the lease of another page on purpose.
-REPEATED_EXAMPLES = {"clients/python.md": "jobs/scheduler", "clients/go.md": "orders"}
 
-
-def runs(page, *headings):
-    """Gives a test the examples below these headings, once for each tab. A section without tabs serves all languages."""
-    # JSON and text are output.
-    found = {key: code for key, code in examples(page).items() if key[1] not in ("json", "text")}
-    cases = []
-    for language in [key[1] for key in found if key[::2] == (headings[0], 0)]:
-        keys = [[key for key in found if key[0] == heading] for heading in headings]
-        keys = [key for section in keys for key in section if len(section) == 1 or key[1] == language]
-        RUN_HERE.update((page, *key) for key in keys)
-        cases.append(pytest.param([(key[1], found[key]) for key in keys], id=language))
-    assert cases, f"{page} has no example below {headings[0]!r}"
+def runs(*names):
+    """Gives a test these examples, once for each language of the first. An example with one version serves all languages."""
+    groups, cases = [variants(name) for name in names], []
+    for language in [each.language for each in groups[0]]:
+        chosen = [each for group in groups for each in group if len(group) == 1 or each.language == language]
+        cases.append(pytest.param([(each.language, each.code) for each in chosen], id=language))
     return pytest.mark.parametrize("starters", cases, indirect=True)
 
 
@@ -74,19 +48,19 @@ def starters(request, stage, cluster, tmp_path_factory):
     """A function for each example, which starts it. The test must call all of them."""
     unused = set(request.param)
 
-    def starter(example):
-        language, source = ("sh", as_script(example[1])) if example[0] in ("cron", "ini") else example
+    def starter(shown):
+        language, source = ("sh", as_script(shown[1])) if shown[0] in ("cron", "ini") else shown
         source = re.sub(r"127\.0\.0\.1:760\d", cluster.nodes[1].http_address, source)
         command = manual.build(language, source, tmp_path_factory.mktemp(language), stage.binary)
 
         def start():
-            unused.discard(example)
+            unused.discard(shown)
             return Program(command, stage, cluster)
 
         start.is_shell = language == "sh"
         return start
 
-    yield [starter(example) for example in request.param]
+    yield [starter(shown) for shown in request.param]
     assert stage.has_failed or not unused, "examples that the test has not started"
 
 
@@ -107,72 +81,20 @@ def responses(output):
     return [json.loads(text) for text in re.findall(r"\{.*\}", output)]
 
 
-def blocks_named_in(source):
-    """Yields the page and words of each call such as `block(PAGE, "words")`. A page is a literal or a constant of the file."""
-    tree, constants = ast.parse(source), {}
-    for statement in tree.body:
-        match statement:
-            case ast.Assign([ast.Name(name)], value):
-                constants[name] = value
-            case ast.Assign([ast.Tuple(names)], ast.Tuple(values)):
-                constants |= {name.id: value for name, value in zip(names, values)}
-    for node in ast.walk(tree):
-        match node:
-            case ast.Call(ast.Name("block" | "run_example"), [page, ast.Constant(words)]):
-                yield getattr(constants.get(ast.unparse(page), page), "value", None), words
-            case ast.Call(ast.Attribute(_, "follow" | "text"), [ast.Constant(words), *_]) if "Release" in source:
-                yield helm.PAGE, words
+@pytest.mark.parametrize(
+    ("code", "file"),
+    [
+        (example("hummingbird"), "Tools/examples/server/main.swift"),
+        (example("readme-worker"), "Tools/examples/worker/main.swift"),
+        (example("readme-failover-test"), "Tests/LeaseholdTestingTests/FaultGuideTests.swift"),
+    ],
+    ids=["server", "worker", "failover"],
+)
+def test_example_is_part_of_a_tested_file(code, file):
+    assert code in (TOP / file).read_text()
 
 
-def test_every_example_has_a_test():
-    """Reads the sources of the tests, because CI does not run the nightly ones."""
-    named = [each for file in TESTS.glob("*/*.py") for each in blocks_named_in(file.read_text())]
-    untested = []
-    for page in PAGES:
-        known = {block(page, words) for other, words in (*named, *NOT_RUN) if other == page}
-        # JSON and text are output. test_swift_guides.py runs the Swift of one page.
-        ignored = ("json", "text", "swift") if page == "deploy/security.md" else ("json", "text")
-        untested += [(page, *key) for key, code in examples(page).items() if key[1] not in ignored and code not in known]
-    assert set(untested) - RUN_HERE == set(), 'run each in a test, with @runs or block(PAGE, "words")'
-
-
-def lease_names(text):
-    """The names that commands, requests and calls acquire. A numbered lease counts as its group."""
-    verbs = "(?:with)?lease|acquire|lead|run_?job|run_?partitions|register"
-    start = rf'leasehold (?:acquire|run) |\) acquire |name\\?": \\?"|\.(?:{verbs})\(\s*(?:[\w.()]+, )?f?"'
-    return {re.sub(r"/(\d*|workers)$", "", name) for name in re.findall(rf"(?i)(?:{start})([a-z][\w/-]*)", text)}
-
-
-def test_examples_of_different_pages_use_different_leases():
-    """Otherwise a reader meets a lease that an earlier example has left held, or a job that it has done."""
-    suggested = lease_names((TOP / "Sources/LeaseholdCommand/Dev/DevCluster.swift").read_text())
-    assert "jobs/nightly" in suggested
-    owners = dict.fromkeys(suggested, "leasehold dev")
-    for page in (TOP / "README.md", *sorted(MANUAL.rglob("*.md"))):
-        # Deployments have clusters of their own. The other two pages show the program's help and the error `held`.
-        if page.parent.name != "deploy" and page.name not in ("commands.md", "error-codes.md"):
-            code = "".join(code for key, code in examples(page).items() if key[1] != "json")
-            for name in lease_names(code) - {REPEATED_EXAMPLES.get(os.path.relpath(page, MANUAL))}:
-                assert owners.setdefault(name, page) == page, name
-
-
-@pytest.mark.parametrize("task", ["locks", "leader-election", "scheduled-jobs", "partitions", "semaphores", "services"])
-def test_task_has_a_tab_for_each_language(task):
-    groups = re.findall(r"<!-- tabs -->(.*?)<!-- /tabs -->", (MANUAL / f"use/{task}.md").read_text(), re.DOTALL)
-    assert {tuple(re.findall(r"#### (.*)\n\n```(\w+)", group)) for group in groups} == {tuple(TABS.items())}
-
-
-@pytest.mark.parametrize(("library", "language"), [("go", "go"), ("typescript", "js")])
-def test_readme_of_a_library_shows_the_tested_leader(library, language):
-    shown = [code for key, code in examples(LIBRARIES / library / "README.md").items() if key[1] == language]
-    assert shown == [examples("use/leader-election.md")["Elect a leader", language, 0]]
-
-
-def test_recipe_for_hummingbird_is_an_excerpt_of_the_tested_server():
-    assert block("use/frameworks.md", "LeaseServices") in (TOP / "Tools/examples/server/main.swift").read_text()
-
-
-@runs("use/locks.md", "Hold a lock", "Wait for a lock")
+@runs("lock", "lock-occupy")
 def test_work_waits_for_the_lock_and_releases_it(starters, line):
     start_work, start_holder = starters
     holder = start_holder()
@@ -186,20 +108,20 @@ def test_work_waits_for_the_lock_and_releases_it(starters, line):
     assert not holders(line, "jobs/invoices")
 
 
-#: The pause after each invoice, and a pause that outlasts the test.
+#: The examples of a lock, with a pause after each invoice that outlasts the test.
 LONG_PAUSES = {
-    "sh": ("sleep 0.1", "sleep 600"),
-    "swift": (".milliseconds(100)", ".seconds(600)"),
-    "python": ("wait(0.1)", "wait(600)"),
-    "go": ("100 * time.Millisecond", "600 * time.Second"),
-    "js": ("sleep(100)", "sleep(600_000)"),
+    "sh": example("lock.sh").replace("sleep 0.1", "sleep 600"),
+    "swift": example("lock.swift").replace(".milliseconds(100)", ".seconds(600)"),
+    "python": example("lock.python").replace("wait(0.1)", "wait(600)"),
+    "go": example("lock.go").replace("100 * time.Millisecond", "600 * time.Second"),
+    "js": example("lock.js").replace("sleep(100)", "sleep(600_000)"),
 }
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("language", TABS.values())
+@pytest.mark.parametrize("language", LONG_PAUSES)
 def test_sigterm_stops_the_work_and_releases_the_lock(language, stage, cluster, line, tmp_path):
-    source = examples("use/locks.md")["Hold a lock", language, 0].replace(*LONG_PAUSES[language])
+    source = LONG_PAUSES[language]
     work = Program(manual.build(language, source, tmp_path, stage.binary), stage, cluster)
     work.wait_for("sending invoice 1")
     work.process.terminate()
@@ -208,7 +130,7 @@ def test_sigterm_stops_the_work_and_releases_the_lock(language, stage, cluster, 
 
 
 @pytest.mark.nightly
-@runs("use/locks.md", "Wait for a lock", "Lose a lock")
+@runs("lock-occupy", "lock-revoke")
 def test_revocation_ends_the_command(starters, line):
     start_holder, revoke = starters
     holder = start_holder()
@@ -217,7 +139,7 @@ def test_revocation_ends_the_command(starters, line):
     holder.result(status=79)
 
 
-@runs("use/locks.md", "Acquire in one process, and release in another")
+@runs("lock-acquire", "lock-release", "lock-release-http")
 def test_another_process_releases_the_lock(starters, line):
     acquire, *releases = starters
     for release in releases:
@@ -227,7 +149,7 @@ def test_another_process_releases_the_lock(starters, line):
         assert not holders(line, "environments/staging")
 
 
-@runs("use/locks.md", "Keep a lock for five minutes after the work")
+@runs("lock-cooldown")
 def test_cooldown_refuses_the_next_run(start, line):
     assert "restarting" in start().result()
     [holder] = holders(line, "restarts/web")
@@ -237,7 +159,7 @@ def test_cooldown_refuses_the_next_run(start, line):
     assert "restarting" in start().result()
 
 
-@runs("use/leader-election.md", "Health checks for a leader and its standbys")
+@runs("leader-health")
 def test_standby_is_healthy_but_does_not_lead(start, line, cluster, monkeypatch):
     def probe(program, path):
         port = int(program.wait_for(r"probes at port (\d+)\n")[1])
@@ -259,7 +181,7 @@ def test_standby_is_healthy_but_does_not_lead(start, line, cluster, monkeypatch)
 
 
 @pytest.mark.parametrize("ending", ["SIGINT", pytest.param("SIGKILL", marks=pytest.mark.nightly)])
-@runs("use/leader-election.md", "Elect a leader", "Find the leader")
+@runs("leader", "leader-find")
 def test_standby_takes_over_with_a_higher_token(starters, line, ending):
     start, observe = starters
     leader, observer = start(), observe()
@@ -277,7 +199,7 @@ def test_standby_takes_over_with_a_higher_token(starters, line, ending):
     assert not holders(line, "jobs/scheduler")
 
 
-@runs("use/leader-election.md", "Keep a command running")
+@runs("leader-systemd")
 def test_command_of_the_unit_waits_for_its_lease(start, line):
     claim = line.value(None, "acquire", "services/mailer", "--ttl", "10m")["claim"]
     standby = start()
@@ -286,7 +208,7 @@ def test_command_of_the_unit_waits_for_its_lease(start, line):
     assert standby.result().endswith("mailer\n")
 
 
-@runs("use/scheduled-jobs.md", "Run a job once a day")
+@runs("job")
 def test_second_run_of_a_job_is_skipped(start, line):
     avoid_midnight()
     first, second = start().result(), start().result()
@@ -295,7 +217,7 @@ def test_second_run_of_a_job_is_skipped(start, line):
     assert second == ("" if start.is_shell else f"already done by {job['last_success']['holder']}\n")
 
 
-@runs("use/scheduled-jobs.md", "Add it to cron", "Name the time zone")
+@runs("job-crontab", "job-time-zone")
 def test_command_of_a_crontab_runs_once_for_each_day(starters, line):
     for start in starters:
         output = start().result() + start().result()
@@ -304,7 +226,7 @@ def test_command_of_a_crontab_runs_once_for_each_day(starters, line):
         line.value(None, "job", "forget", "cron/report")
 
 
-@runs("use/partitions.md", "Consume partitions", "See who owns what")
+@runs("partitions", "partitions-show")
 def test_partitions_move_with_their_offsets(starters, line):
     start, show = starters
     first = start()
@@ -323,7 +245,7 @@ def test_partitions_move_with_their_offsets(starters, line):
         assert offsets == list(range(saved))
 
 
-@runs("use/semaphores.md", "Limit the number of holders")
+@runs("semaphore")
 def test_third_export_waits_for_a_free_place(start, line):
     claim = line.value(None, "acquire", "exports", "--capacity", "5", "--ttl", "10m")["claim"]
     second = start()
@@ -340,7 +262,7 @@ def test_third_export_waits_for_a_free_place(start, line):
     assert not holders(line, "exports")
 
 
-@runs("use/services.md", "Register a member", "Find the members")
+@runs("service-register", "service-find")
 def test_member_is_found_until_it_stops(starters, line):
     member, observer = (start() for start in starters)
     observer.wait_for("10.0.0.7:8080")
@@ -349,7 +271,7 @@ def test_member_is_found_until_it_stops(starters, line):
     observer.wait_for(r"10.0.0.7:8080.*\n(?!.*10\.0\.0\.7).+\n")
 
 
-@runs("use/services.md", "Upgrade one member at a time", "Register a member")
+@runs("service-upgrade", "service-register")
 def test_upgrade_waits_for_another_one(starters, line):
     start_upgrade, register = starters
     register()
@@ -361,7 +283,7 @@ def test_upgrade_waits_for_another_one(starters, line):
     assert upgrade.result().endswith("upgrading\n")
 
 
-@runs("use/several-leases.md", "Name them in one call")
+@runs("several-leases")
 def test_several_leases_are_acquired_in_byte_order(start, line):
     claim = line.value(None, "acquire", "volumes/new", "--ttl", "10m")["claim"]
     copy = start()
@@ -372,7 +294,7 @@ def test_several_leases_are_acquired_in_byte_order(start, line):
     assert line.value(None, "list", "volumes/") == []
 
 
-@runs("use/records.md", "Save progress", "Who can write")
+@runs("record", "record-reset")
 def test_each_run_continues_the_last_until_a_reset(starters):
     start, reset = starters
     assert [start().result().split()[-1] for _ in range(2)] == ["0", "100"]
@@ -380,41 +302,41 @@ def test_each_run_continues_the_last_until_a_reset(starters):
     assert start().result() == "importing 100 orders from 0\n"
 
 
-@runs("use/records.md", "Over HTTP")
+@runs("record-http")
 def test_curl_saves_a_record_and_releases(start, line):
     assert re.search(r"(?s)ETag: .*4711", start().result())
     assert not holders(line, "imports/users")
 
 
-@runs("use/fencing.md", "Memory of a process")
+@runs("fence-memory")
 def test_fenced_resource_accepts_the_holder(start):
     assert start().result() == '["paid"]\n'
 
 
-@runs("use/fencing.md", "Resources that cannot store a token")
+@runs("fence-check")
 def test_check_accepts_only_the_current_token(start):
     assert re.search(r"(?s)\naccepted\n.*stale_token.*\nrefused\n", start().result())
 
 
-@runs("use/choosing-a-ttl.md", "Resources that cannot check a token")
+@runs("lock-delay")
 def test_lease_with_a_lock_delay_is_granted(start, line):
     start().result()
     assert holders(line, "mail/sender") or "expired" in line.table("history", "mail/sender")
 
 
-@runs("use/running-commands.md", "What stops the command")
+@runs("run-background")
 def test_script_waits_for_its_compressor(start):
     start().result()
 
 
-@runs("use/running-commands.md", "Scripts")
+@runs("run-script")
 def test_script_works_only_with_the_lease(start, line):
     assert "importing" in start().result()
     line.value(None, "acquire", "jobs/import", "--ttl", "10m")
     assert "importing" not in start().result(status=75)
 
 
-@runs("clients/http.md", "Wait for a lease in a script", "Retry safely in a script", "Follow events")
+@runs("http-wait", "http-retry", "http-watch")
 def test_curl_waits_retries_and_watches(starters, line):
     wait, retry, watch = starters
     watcher = watch()
@@ -441,28 +363,28 @@ def check_watch(start, line):
     watcher.result()
 
 
-@runs("clients/go.md", "Acquire without a block", "Read and watch")
+@runs("go-acquire", "go-watch")
 def test_go_acquires_and_watches(starters, line):
     check_acquire(starters[0], line)
     check_watch(starters[1], line)
 
 
-@runs("clients/typescript.md", "Acquire without a block", "Read and watch")
+@runs("typescript-acquire", "typescript-watch")
 def test_typescript_acquires_and_watches(starters, line):
     check_acquire(starters[0], line)
     check_watch(starters[1], line)
 
 
 def test_tests_in_go_pass_with_the_fake_and_the_real_server(binary, tmp_path):
-    manual.build("go", examples("use/partitions.md")["Consume partitions", "go", 0], tmp_path, binary)
-    (tmp_path / "main_test.go").write_text(block("clients/go.md", "func Test"))
+    manual.build("go", example("partitions.go"), tmp_path, binary)
+    (tmp_path / "main_test.go").write_text(example("go-test"))
     path = f"{os.path.dirname(binary)}:{libraries.tool_environment()['PATH']}"
     tested = [".", "leasehold.invalid/leasehold/leaseholdtest"]
     output = run_tool(["go", "test", "-v", "-vet=off", "-count=1", "-tags=server", *tested], tmp_path, PATH=path)
     assert "PASS: TestConsumerReturnsAfterALoss" in output and "PASS: TestRealLeaseFollowsTheRules" in output
 
 
-@runs("clients/typescript.md", "Test without a server", "Test with a real server")
+@runs("typescript-test-fake", "typescript-test-server")
 def test_tests_in_typescript_pass_with_the_fake_and_the_real_server(starters):
     for start in starters:
         assert "pass 1" in start().result()
@@ -479,8 +401,9 @@ def test_example_functions_of_go_print_their_output(cluster):
 @pytest.mark.nightly
 def test_examples_are_strict_typescript(tmp_path):
     shutil.copytree(libraries.node_modules(), tmp_path / "node_modules")
-    sources = [examples(page)[tuple(key)] for page, *key in sorted(RUN_HERE) if key[1] == "js"]
-    sources += [block("use/frameworks.md", "createServer"), block("use/frameworks.md", "setInterval")]
+    # The consumer needs the types of its database driver, and the tutorial's worker has no annotations.
+    untyped = ("consumer.js", "tutorial-worker.js")
+    sources = [each.code for each in all_examples() if each.language == "js" and each.id and each.id not in untyped]
     for number, source in enumerate(sources):
         (tmp_path / f"example-{number}.mts").write_text(source)
     names = list(tmp_path.glob("*.mts"))

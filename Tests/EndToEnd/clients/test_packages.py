@@ -6,7 +6,8 @@ import pytest
 
 from harness import libraries, packages
 from harness.cluster import Cluster
-from harness.deployment import PACKAGING, block, succeed
+from harness.deployment import PACKAGING, succeed
+from harness.examples import example
 from harness.paths import TOP
 
 #: The first build of Go also compiles the standard library.
@@ -118,7 +119,7 @@ def assert_held_and_released(line, name, output):
 
 
 def test_pip_installs_the_wheel(project, files, line):
-    project.install(block("../clients/python/README.md", "pip install"), next(files.glob("*.whl")))
+    project.install(example("python-install-wheel"), next(files.glob("*.whl")))
     assert list(project.folder.glob(".venv/lib/*/site-packages/leasehold/py.typed")), "type checkers would ignore the package"
     output = project.run(project.folder / ".venv/bin/python", "-c", PYTHON_PROGRAM, "packages/python")
     assert_held_and_released(line, "packages/python", output)
@@ -126,21 +127,21 @@ def test_pip_installs_the_wheel(project, files, line):
 
 def test_go_uses_the_unpacked_archive(project, files, line):
     packages.system_program("unzip", "unzip")
-    project.install(block("../clients/go/README.md", "unzip"), next(files.glob("*-go.zip")))
+    project.install(example("go-install-zip"), next(files.glob("*-go.zip")))
     (project.folder / "main.go").write_text(GO_PROGRAM)
     assert_held_and_released(line, "packages/go", project.run("go", "run", ".", "packages/go"))
     assert project.run("go", "test", f"{GO_MODULE}/leaseholdtest").startswith("ok")
 
 
 def test_go_uses_the_folder_of_the_repository(project, line):
-    commands = block("../clients/go/README.md", "/path/to/this/folder")
+    commands = example("go-install-folder")
     project.run("sh", "-ec", commands.replace("/path/to/this/folder", f"{TOP}/Tools/clients/go"))
     (project.folder / "main.go").write_text(GO_PROGRAM)
     assert_held_and_released(line, "packages/folder", project.run("go", "run", ".", "packages/folder"))
 
 
 def test_npm_installs_the_package_with_its_declarations(project, files, line):
-    project.install(block("../clients/typescript/README.md", "npm install"), next(files.glob("*-npm.tgz")))
+    project.install(example("typescript-install-tarball"), next(files.glob("*-npm.tgz")))
     (project.folder / "worker.mts").write_text(TYPESCRIPT_PROGRAM)
     project.run("tsc", "--strict", "--module", "nodenext", "--target", "es2022", "worker.mts")
     assert_held_and_released(line, "packages/typescript", project.run("node", "worker.mjs"))

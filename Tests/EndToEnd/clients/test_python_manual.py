@@ -8,25 +8,23 @@ import tomllib
 import pytest
 
 from harness import processes
+from harness.examples import example
 from harness.gateway import API, Caller, start_http
-from harness.manual import examples
 from harness.paths import PYTHON_CLIENT
 from harness.python_client import environment
 from harness.stage import Stage
 from harness.timing import wait_for
 
-#: What each example prints, by its heading, language and number.
+#: Each example, and what it prints.
 OUTPUTS = {
-    ("Acquire without a block", "python", 0): ["the token is current"],
-    ("Use asyncio", "python", 0): ["leading with token"],
-    ("Use asyncio", "python", 1): ["sending invoices\nsending reminders"],
-    ("Read and watch", "python", 0): ["held: []", "granted reports/daily\nreleased reports/daily"],
-    ("Stop work that cannot be interrupted", "python", 0): ["solved"],
-    ("Start", "python", 0): ["writing invoice 2 with token"],
-    ("Start", "python", 1): ["working with token"],
+    "acquire": (example("python-acquire"), ["the token is current"]),
+    "async-leader": (example("python-async-leader"), ["leading with token"]),
+    "async-tasks": (example("python-async-tasks"), ["sending invoices\nsending reminders"]),
+    "watch": (example("python-watch"), ["held: []", "granted reports/daily\nreleased reports/daily"]),
+    "uninterruptible": (example("python-uninterruptible"), ["solved"]),
+    "start": (example("python-start"), ["writing invoice 2 with token"]),
+    "start-async": (example("python-start-async"), ["working with token"]),
 }
-README = {key: code for key, code in examples(PYTHON_CLIENT / "README.md").items() if key[1] == "python"}
-EXAMPLES = examples("clients/python.md") | README
 
 
 @pytest.fixture(scope="module")
@@ -34,18 +32,14 @@ def address(module_stage):
     return start_http(module_stage).nodes[1].http_address
 
 
-def test_every_example_is_run():
-    assert set(EXAMPLES) == {*OUTPUTS, ("Test your code", "python", 0)}
-
-
-@pytest.mark.parametrize("example", OUTPUTS, ids=lambda example: f"{example[0]} {example[2]}")
-def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
+@pytest.mark.parametrize(("code", "expected"), OUTPUTS.values(), ids=OUTPUTS)
+def test_example_does_its_work_and_leaves_no_lease(address, stage, code, expected):
     output, errors = pathlib.Path(stage.directory, "output.log"), pathlib.Path(stage.directory, "errors.log")
     with open(output, "wb") as out, open(errors, "wb") as err:
-        command = [sys.executable, "-B", "-W", "error", "-c", EXAMPLES[example]]
+        command = [sys.executable, "-B", "-W", "error", "-c", code]
         process = processes.start(command, stdout=out, stderr=err, env=environment(LEASEHOLD_ENDPOINTS=f"http://{address}"))
-    wait_for(lambda: all(text in output.read_text() for text in OUTPUTS[example]), 30, f"the output {OUTPUTS[example]}")
-    if "client.lead(" in EXAMPLES[example]:
+    wait_for(lambda: all(text in output.read_text() for text in expected), 30, f"the output {expected}")
+    if "client.lead(" in code:
         process.terminate()
     assert (process.wait(timeout=30), errors.read_text()) == (0, ""), "exit status and errors"
     assert Caller(address).get(API + "leases")["leases"] == []
@@ -68,7 +62,7 @@ def run_pytest(stage: Stage, source: str, **settings: str) -> str:
 
 def test_tests_of_the_manual_pass_with_the_fixture_and_leave_no_files(stage):
     # The settings of another cluster must not reach the server or its clients.
-    assert "3 passed" in run_pytest(stage, EXAMPLES["Test your code", "python", 0], LEASEHOLD_TLS="/missing")
+    assert "3 passed" in run_pytest(stage, example("python-test"), LEASEHOLD_TLS="/missing")
 
 
 EARLIER_CLIENT = """

@@ -1,4 +1,4 @@
-"""Runs the examples of the Swift guides, and those in Swift of deploy/security.md."""
+"""Runs the examples of the Swift guides, and those of the manual for TLS in Swift."""
 
 import os
 import pathlib
@@ -9,7 +9,8 @@ import pytest
 
 from harness import manual
 from harness.cluster import Cluster
-from harness.manual import TIMEOUT, Program, examples
+from harness.examples import example, examples_on
+from harness.manual import TIMEOUT, Program
 from harness.paths import SWIFT_GUIDES, TOP
 from harness.secure_cluster import SecureCluster
 from harness.timing import wait_for
@@ -17,8 +18,8 @@ from harness.timing import wait_for
 pytestmark = pytest.mark.timeout(600)
 
 #: The blocks of each page, in their order.
-BLOCKS = {page.stem: list(examples(page).values()) for page in SWIFT_GUIDES.glob("*.md")}
-BLOCKS["security"] = [code for key, code in examples("deploy/security.md").items() if key[1] == "swift"]
+BLOCKS = {page.stem: [each.code for each in examples_on(page)] for page in SWIFT_GUIDES.glob("*.md")}
+BLOCKS["security"] = [example("swift-certificate"), example("swift-credential")]
 #: One program, so that it is compiled once. `<PAGE NUMBER>` stands for a block, and the argument selects a case.
 PROGRAM = """
 import Foundation

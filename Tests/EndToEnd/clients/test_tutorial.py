@@ -30,4 +30,4 @@ def test_paused_worker_corrupts_the_table_until_the_token_stops_it(stage, tmp_pa
     status, output, error = processes.run(["bash", "-c", tutorial.script(language)], 900, **options)
     print(error)
     assert status == 0
-    tutorial.check(language, output)
+    tutorial.check(output)

@@ -8,7 +8,8 @@ import pytest
 
 from harness import processes
 from harness.cluster import Cluster
-from harness.deployment import block, succeed
+from harness.deployment import succeed
+from harness.examples import example
 from harness.timing import wait_for
 
 
@@ -21,10 +22,10 @@ def cluster(module_stage):
 
 @pytest.fixture
 def run_example(stage, line):
-    """Runs the example with these words, and returns its output."""
+    """Runs an example, and returns its output."""
     os.symlink(stage.binary, f"{stage.directory}/leasehold")
     environment = dict(line.environment, PATH=f"{stage.directory}:{os.environ['PATH']}")
-    return lambda page, words: succeed(["bash", "-ec", block(page, words)], 60, env=environment)
+    return lambda code: succeed(["bash", "-ec", code], 60, env=environment)
 
 
 def capacities(line, name):
@@ -32,14 +33,14 @@ def capacities(line, name):
 
 
 def test_readers_hold_together_and_exclude_a_writer(line, run_example):
-    output = run_example("use/readers-and-writers.md", "leasehold get catalog")
+    output = run_example(example("shared-lock"))
     assert re.findall(r"^(\w+) +\d+ +c\d+ +shared ", output, re.MULTILINE) == ["report", "export"], output
     assert output.endswith("exit 75\n"), output
     assert capacities(line, "catalog") == ["shared", "shared"]
 
 
 def test_semaphore_grows_when_the_last_old_claim_has_ended(line, run_example):
-    run_example("use/semaphores.md", "--capacity 5")
+    run_example(example("semaphore-resize"))
     assert capacities(line, "databases/orders") == [5, 5]
 
 

@@ -10,12 +10,12 @@ import pytest
 
 from harness import first_session, processes
 from harness.command_line import Dev
-from harness.deployment import block, session, succeed
+from harness.deployment import session, succeed
+from harness.examples import example
 from harness.paths import PYTHON_CLIENT, TOP
 from harness.timing import avoid_midnight, wait_for
 
-README, HTTP_PAGE = "../../README.md", "clients/http.md"
-PATH = block(README, "export PATH")
+PATH = example("readme-path")
 #: A person reads and types between two commands.
 MINIMUM_TTL_MS = 600_000
 #: All that Debian's cron sets, apart from HOME and the variables of the crontab.
@@ -49,13 +49,13 @@ def test_first_session_survives_the_kill_of_the_holder_and_of_the_leader(dev):
 
 
 def test_python_example_gets_the_lease(home):
-    (home / "leasehold/example.py").write_text(block(README, "import leasehold"))
+    (home / "leasehold/example.py").write_text(example("readme-python"))
     assert re.fullmatch(r"writing with token \d+\n", terminal(home, f"PYTHONPATH={PYTHON_CLIENT} {sys.executable} -B example.py"))
 
 
 def test_curl_lines_acquire_renew_and_release(home):
     for _ in range(2):
-        renewed, released = responses(terminal(home, block(HTTP_PAGE, "$api/acquire")))
+        renewed, released = responses(terminal(home, example("http-acquire")))
         assert renewed["ttl_ms"] >= MINIMUM_TTL_MS
         assert (released["claim"], released["released"]) == (renewed["claim"], True)
 
@@ -66,12 +66,12 @@ def responses(output):
 
 
 def test_curl_lines_renew_the_claim_of_an_acquire_that_does_not_block(home):
-    [renewed] = responses(terminal(home, block(HTTP_PAGE, '"block": false')))
+    [renewed] = responses(terminal(home, example("http-poll")))
     assert renewed["token"] and renewed["ttl_ms"] >= MINIMUM_TTL_MS
 
 
 def test_example_of_the_home_page_takes_turns(home):
-    command = block("README.md", "leasehold run").strip().replace("sleep 5", "sleep 0.2")
+    command = example("take-turns").strip().replace("sleep 5", "sleep 0.2")
     output = terminal(home, f"{PATH}{command} & {command} && wait $!")
     first, second = map(int, re.findall(r"token (\d+)", output))
     assert first < second
@@ -79,17 +79,13 @@ def test_example_of_the_home_page_takes_turns(home):
 
 def test_console_sessions_print_what_the_pages_show(home):
     terminal(home, PATH + "leasehold acquire jobs/nightly --holder worker-1 --ttl 59s")
-    for text in (
-        block("reference/error-codes.md", "$ leasehold"),
-        block("operate/managing-leases.md", "$ leasehold quota"),
-        block("reference/json-output.md", "$ leasehold"),
-    ):
+    for text in (example("error-held"), example("quota"), example("json-output")):
         commands, shown = session(text)
         assert re.sub(r"\d+", "N", terminal(home, f"{PATH}{commands}true")) == re.sub(r"\d+", "N", shown)
 
 
 def test_maintenance_example_stops_the_holders_and_lets_them_return(home):
-    *stop, resume = block("operate/managing-leases.md", "leasehold pause").splitlines()
+    *stop, resume = example("pause-leases").splitlines()
     acquire = PATH + "leasehold acquire billing/invoices --ttl 10m"
     terminal(home, acquire)
     terminal(home, PATH + "set -e\n" + "\n".join(stop))
@@ -105,36 +101,36 @@ def test_examples_change_settings_and_save_backups(home):
     def follow(script):
         return terminal(home, f"set -e\n{PATH}{script}")
 
-    pause, resume = block("operate/declared-nodes.md", "automation off").splitlines()
+    pause, resume = example("automation-pause").splitlines()
     for script, setting in (
-        (block("reference/configuration.md", "settings set"), "tenures-per-lease +32"),
+        (example("settings"), "tenures-per-lease +32"),
         (pause, "automation +off"),
         (resume, "automation +on"),
     ):
         follow(script)
         assert re.search(setting, follow("leasehold settings list"))
     cluster = json.loads(follow("leasehold status -o json"))["cluster"]
-    follow(block("operate/backup-and-restore.md", "$(date"))
+    follow(example("backup-save"))
     assert cluster in follow("leasehold backup inspect leases-*.backup")
-    assert cluster in follow(block("operate/backup-and-restore.md", "gzip"))
+    assert cluster in follow(example("backup-pipe"))
 
 
 @pytest.mark.nightly
 @pytest.mark.alone
 def test_examples_of_benchmarks_report_their_figures(home):
-    assert re.search(r"lost leases +0\n", terminal(home, PATH + block("deploy/many-clients.md", "bench fleet")))
-    assert re.search(r"per second +[1-9]", terminal(home, f"set -e\n{PATH}" + block("reference/performance.md", "bench acquire")))
+    assert re.search(r"lost leases +0\n", terminal(home, PATH + example("bench-fleet")))
+    assert re.search(r"per second +[1-9]", terminal(home, f"set -e\n{PATH}" + example("bench-acquire")))
 
 
 @pytest.mark.nightly
 @pytest.mark.timeout(1500)
 def test_build_from_source_puts_the_program_on_the_path():
-    script = block("installation.md", "swift build") + "cd /; leasehold version; command -v leasehold"
+    script = example("install-from-source") + "cd /; leasehold version; command -v leasehold"
     assert succeed(["bash", "-ec", script], 1400, cwd=TOP).endswith(f"{TOP}/.build/release/leasehold\n")
 
 
 def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
-    *settings, entry = block(README, "* * *").splitlines()
+    *settings, entry = example("readme-crontab").splitlines()
     environment = CRON_ENVIRONMENT | {"HOME": str(home)} | dict(setting.split("=", 1) for setting in settings)
     assert "127.0.0.1" not in environment["LEASEHOLD_ENDPOINTS"], "each machine would have a cluster of its own"
     # The cluster of `dev` stands for the three servers.
@@ -149,7 +145,7 @@ def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
 
 
 def test_examples_of_several_leases_acquire_in_byte_order_and_release(home):
-    script = block("use/several-leases.md", "release_all")
+    script = example("several-leases-http")
     output = terminal(home, script)
     claims = {release["name"]: int(release["claim"][1:]) for release in responses(output) if release["released"]}
     assert "holding 2 leases" in output and claims["volumes/main"] < claims["volumes/new"]

@@ -10,8 +10,9 @@ import pytest
 
 from harness import libraries
 from harness.conformance import Lab
-from harness.deployment import block, succeed
+from harness.deployment import succeed
 from harness.driver import check_exclusion
+from harness.examples import example
 from harness.gateway import API, paused, start_http
 from harness.postgres import program_folder, running_postgres
 from harness.timing import say, wait_for
@@ -79,7 +80,7 @@ def test_no_former_owner_writes_and_no_message_is_lost(stage):
     lab = Lab(stage, None, lambda: start_http(stage, nodes=3))
     with running_postgres(stage) as address:
         psql = [f"{program_folder()}/psql", "-h", address, "-U", "postgres", "-XAtc"]
-        succeed([*psql, block("use/fencing.md", "CREATE TABLE fence") + SCHEMA])
+        succeed([*psql, example("fence-table") + SCHEMA])
         step = ["/bin/sh", "-c", STEP.format(psql=" ".join(psql)), "sh"]
 
         def start_worker(name):

@@ -6,8 +6,9 @@ import re
 
 import pytest
 
-from harness.deployment import PACKAGING, block, succeed
-from harness.helm import PAGE, PATH
+from harness.deployment import PACKAGING, succeed
+from harness.examples import example
+from harness.helm import PATH
 from harness.packages import install
 from harness.paths import TOP
 
@@ -18,7 +19,7 @@ CHART = PACKAGING / "chart"
 MODELS = ["cloudcoil-models-cert-manager==1.17.1.0", "cloudcoil-models-prometheus-operator==0.80.1.0", "pyyaml==6.0.5"]
 MODULES = {"cert-manager.io/v1": "cert_manager.v1", "monitoring.coreos.com/v1": "prometheus_operator.v1"}
 EVERYTHING = ",".join(
-    ["tls.certManager.enabled=true", "backups.enabled=true", re.search(r"--set (\S+)", block(PAGE, "monitoring.alerts"))[1]]
+    ["tls.certManager.enabled=true", "backups.enabled=true", re.search(r"--set (\S+)", example("k8s-alerts"))[1]]
 )
 
 
@@ -86,7 +87,7 @@ def test_chart_creates_no_key_and_pods_mount_only_that_of_the_nodes(render):
 def test_custom_resources_follow_their_definitions(render, yaml):
     resources = [each for each in render(EVERYTHING).values() if each["apiVersion"] in MODULES]
     assert len(resources) == 6
-    for resource in [*resources, yaml.safe_load(block(PAGE, "kind: Certificate"))]:
+    for resource in [*resources, yaml.safe_load(example("k8s-cert-manager"))]:
         model = getattr(importlib.import_module(f"cloudcoil.models.{MODULES[resource['apiVersion']]}"), resource["kind"])
         # The classes drop unknown keys, so the comparison finds misspelled ones.
         assert model.model_validate(resource).model_dump(mode="json", by_alias=True, exclude_unset=True) == resource
@@ -94,9 +95,9 @@ def test_custom_resources_follow_their_definitions(render, yaml):
 
 def test_certificate_and_helm_test_have_the_endpoint_of_the_guide(render):
     objects = render(EVERYTHING)
-    endpoint = re.search(r"LEASEHOLD_ENDPOINTS, value: ([\w.-]+)", block(PAGE, "kind: DaemonSet"))[1]
+    endpoint = re.search(r"LEASEHOLD_ENDPOINTS, value: ([\w.-]+)", example("k8s-worker"))[1]
     assert objects[f"Service/{endpoint.split('.')[0]}"]["spec"]["clusterIP"] == "None"
-    assert endpoint in re.search(r"--host '(.*)'", block(PAGE, "cert create"))[1].split(",")
+    assert endpoint in re.search(r"--host '(.*)'", example("k8s-namespace"))[1].split(",")
     assert endpoint in objects["Certificate/leasehold"]["spec"]["dnsNames"]
     assert endpoint in objects["Pod/leasehold-test"]["spec"]["containers"][0]["args"]
 

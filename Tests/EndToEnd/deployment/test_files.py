@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from harness.deployment import PACKAGING, build_packages, succeed
+from harness.examples import example
 from harness.packages import install, system_program
 from harness.paths import TOP
 
@@ -83,8 +84,9 @@ def test_image_is_also_an_archive_for_docker(image, tmp_path):
 
 def test_files_name_the_image_of_this_version(image):
     (name,) = json.loads(succeed(["tar", "-xOf", image, "manifest.json"]))[0]["RepoTags"]
-    for file in (PACKAGING / "compose.yaml", PACKAGING / "Containerfile", TOP / "Tools/manual/deploy/containers.md"):
-        assert set(re.findall(r"localhost/leasehold:[\d.]*\d", file.read_text())) == {name}, file
+    files = [(PACKAGING / file).read_text() for file in ("compose.yaml", "Containerfile")]
+    for text in (*files, example("docker-run")):
+        assert set(re.findall(r"localhost/leasehold:[\d.]*\d", text)) == {name}, text
 
 
 def test_containerfile_passes_hadolint():

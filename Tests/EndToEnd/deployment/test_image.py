@@ -9,14 +9,13 @@ import re
 import pytest
 
 from harness import processes
-from harness.deployment import PACKAGING, Containers, block, succeed
+from harness.deployment import PACKAGING, Containers, succeed
+from harness.examples import example
 from harness.packages import install
 from harness.timing import wait_for
 
 # The first test can include the compilation.
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(2400)]
-
-PAGE = "deploy/containers.md"
 
 
 @pytest.fixture
@@ -89,7 +88,7 @@ def test_services_of_the_compose_file_form_a_cluster_with_tls(stage, lan, contai
             probe = [*machines[name].prefix, *containers.runc, "exec", identifier, *services[name]["healthcheck"]["test"][1:]]
             wait_for(lambda: processes.run(probe, 60)[0] == 0, 60, f"the health of {name}", 0.2)
 
-    for line in block(PAGE, "docker compose up").splitlines():
+    for line in example("compose-up").splitlines():
         match line.split("#")[0].split():
             case ["docker", "compose", "run", "--rm", name, *arguments]:
                 succeed(container(name, arguments)[1])
@@ -115,7 +114,7 @@ def test_containers_of_docker_run_form_a_cluster_with_tls(stage, lan, containers
     addresses = ",".join(machine.address for machine in machines)
     succeed([stage.binary, "cert", "create", "certs", "--nodes", addresses], cwd=stage.directory)
     for machine in machines:
-        text = block(PAGE, "docker run").replace("/etc/leasehold/tls", f"{stage.directory}/certs/node-{machine.address}")
+        text = example("docker-run").replace("/etc/leasehold/tls", f"{stage.directory}/certs/node-{machine.address}")
         chown, create, run = text.replace("\\\n", "").splitlines()
         succeed(chown.removeprefix("sudo").split())
         volumes = {create.split()[-1]: new_volume(stage, machine.address, containers)}
@@ -128,5 +127,5 @@ def test_containers_of_docker_run_form_a_cluster_with_tls(stage, lan, containers
         start(stage, machine.address, command)
     execute = [*machine.prefix, *containers.runc, "exec", name]
     wait_for(lambda: processes.run([*execute, "leasehold", "version"], 60)[0] == 0, 60, "the last container", 0.2)
-    assert "initialized cluster" in succeed([*execute, *block(PAGE, "docker exec").split()[3:]])
+    assert "initialized cluster" in succeed([*execute, *example("docker-init").split()[3:]])
     wait_for(lambda: processes.run([*execute, "leasehold", "node", "health", "--ready"], 60)[0] == 0, 60, "readiness", 0.2)

@@ -10,6 +10,7 @@ import time
 import pytest
 
 from harness.deployment import PACKAGING, succeed
+from harness.examples import example
 from harness.helm import TIMEOUT, Holders, LocalPod, Release, Runs, image_tag, local_cluster
 from harness.timing import say, wait_for
 
@@ -132,13 +133,13 @@ def lose_volumes(release, numbers):
 def test_install_and_init_are_the_only_commands(prepared):
     prepared.install()
     assert prepared.status()["voters"] == 3
-    assert "Succeeded" in prepared.follow("helm test")
+    assert "Succeeded" in prepared.follow(example("k8s-test"))
     assert len({pod["spec"]["nodeName"] for pod in prepared.pods().values()}) == 3
     # `status` asks each node by name, and a DNS cache can remember that the name did not exist yet.
     wait_for(lambda: [node["protection"] for node in prepared.wait_until_settled(3)["nodes"]] == ["tls"] * 3, TIMEOUT, "TLS", 2)
     with prepared.administrator():
-        prepared.follow("export LEASEHOLD_")
-        assert "\nleasehold_voters 3\n" in prepared.follow("cert client certs prometheus")
+        prepared.follow(example("k8s-admin"))
+        assert "\nleasehold_voters 3\n" in prepared.follow(example("k8s-metrics"))
     assert not re.findall("key_readable|certificate_lacks_host", prepared.shell("kubectl logs leasehold-0"))
 
 
@@ -151,7 +152,7 @@ def test_monitoring_objects_are_added_without_a_restart(release):
                 release.shell(f"kubectl create -f - <<<'{DEFINITION.replace('KIND', kind).replace('PLURAL', plural)}'")
                 cleanup.callback(release.shell, f"kubectl delete {name}")
         wait_for(lambda: release.run("kubectl get servicemonitors,prometheusrules")[0] == 0, TIMEOUT, "the definitions", 2)
-        release.follow("monitoring.alerts")
+        release.follow(example("k8s-alerts"))
         release.shell("kubectl get servicemonitor/leasehold prometheusrule/leasehold configmap/leasehold-dashboard")
     release.shell("kubectl rollout status statefulset/leasehold")
     assert uids(release) == before
@@ -161,16 +162,16 @@ def test_manifests_install_a_cluster(prepared):
     (file,) = prepared.folder.glob("*-manifests.yaml")
     file.write_text(file.read_text().replace("leasehold-system", prepared.namespace))
     image = f"localhost/leasehold:{prepared.tag}"
-    prepared.follow("-manifests.yaml", {"|registry.example.com/leasehold|": f":[0-9.]*|{image}|"})
-    prepared.follow("leasehold init")
+    prepared.follow(example("k8s-manifests"), {"|registry.example.com/leasehold|": f":[0-9.]*|{image}|"})
+    prepared.follow(example("k8s-init"))
     assert len(prepared.ready_pods()) == 3
     prepared.wait_until_settled(3)
 
 
 def test_upgrade_to_the_next_level_and_rollback(release, holders, next_tag):
-    release.follow("--reset-then-reuse-values --wait", {"--wait": f"--set image.tag={next_tag} --wait"})
+    release.follow(example("k8s-upgrade"), {"--wait": f"--set image.tag={next_tag} --wait"})
     assert levels(release) == [(2, 3)] * 3
-    release.follow("helm rollback")
+    release.follow(example("k8s-rollback"))
     assert levels(release) == [(2, 2)] * 3
     holders.check()
 
@@ -221,7 +222,7 @@ def test_drain_of_each_machine(release, holders):
 
 def test_lost_volume_is_replaced_before_a_drain_proceeds(release, holders):
     before, machine = identities(release.status()), release.machine_of("leasehold-0")
-    release.follow("delete pvc")
+    release.follow(example("k8s-replace-volume"))
     with release.drained(machine) as output:
         assert "disruption budget" in output
         assert "leasehold-1" in release.ready_pods()
@@ -232,8 +233,8 @@ def test_lost_volume_is_replaced_before_a_drain_proceeds(release, holders):
 
 def test_upgrade_while_a_lost_volume_is_replaced(release, holders, next_tag):
     """A StatefulSet ignores the disruption budget, and stops its last pod although another one is not ready."""
-    release.follow("delete pvc")
-    release.follow("--reset-then-reuse-values --wait", {"--wait": f"--set image.tag={next_tag} --wait"})
+    release.follow(example("k8s-replace-volume"))
+    release.follow(example("k8s-upgrade"), {"--wait": f"--set image.tag={next_tag} --wait"})
     assert levels(release) == [(2, 3)] * 3
     holders.check()
 
@@ -272,7 +273,7 @@ def test_renewed_certificates_need_no_restart(release, holders):
 
     before = uids(release)
     assert renewed() == [False] * 3
-    release.follow("cert renew", {"renew certs": "renew certs --ttl 400d"})
+    release.follow(example("k8s-renew"), {"renew certs": "renew certs --ttl 400d"})
     wait_for(lambda: all(renewed()), TIMEOUT, "the new certificate in all nodes", 5)
     assert uids(release) == before
     # The connections of a new pod use the new certificates.
@@ -294,7 +295,7 @@ def test_cluster_returns_after_all_pods_are_deleted(release, holders, flags):
 def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holders, lost):
     old = release.wait_until_settled(3)["cluster"]
     with release.administrator():
-        release.follow("backup save leases.backup")
+        release.follow(example("k8s-backup"))
     holders.check()
 
     lose_volumes(release, lost)
@@ -308,7 +309,7 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
     assert release.ready_pods() == []
     assert holders.losses(), "the check of the other tests notices no loss"
 
-    commands = release.text("backup restore", {"restore - <": "restore - --quarantine 15s <"})
+    commands = release.text(example("k8s-restore"), {"restore - <": "restore - --quarantine 15s <"})
     assert len(re.findall(r"^\S", commands, re.MULTILINE)) <= 3
     if 0 in lost:
         commands = commands.split("\n", 1)[1].replace("last.backup", "leases.backup")
@@ -319,14 +320,14 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
 
 def test_scheduled_backup_is_restored_from_its_volume(prepared):
     def backups():
-        return re.findall(r"/backups/\S+", prepared.run(prepared.text("backup_saved"))[1])
+        return re.findall(r"/backups/\S+", prepared.run(prepared.text(example("k8s-backup-log")))[1])
 
     prepared.install("--set backups.enabled=true,backups.every=5s,backups.keep=1000")
     holders, old = Holders(prepared), prepared.status()["cluster"]
     path = wait_for(backups, TIMEOUT, "a scheduled backup", 2)[-1]
     lose_volumes(prepared, (0, 1, 2))
     wait_for(lambda: not prepared.ready_pods(), TIMEOUT, "the loss of the majority", 2)
-    commands = prepared.text("backup restore", {"- < last.backup": f"{path} --quarantine 15s"})
+    commands = prepared.text(example("k8s-restore"), {"- < last.backup": f"{path} --quarantine 15s"})
     prepared.shell(commands.split("\n", 1)[1])
     assert prepared.wait_until_settled(3)["cluster"] != old
     holders.wait_for_tokens(above=max(holders.tokens))

@@ -11,7 +11,8 @@ import tarfile
 import pytest
 
 from harness import processes
-from harness.deployment import PACKAGING, block, build_packages, succeed
+from harness.deployment import PACKAGING, build_packages, succeed
+from harness.examples import example
 from harness.packages import install
 from harness.paths import BUILD, TOP
 
@@ -129,7 +130,7 @@ def test_documented_verification_finds_changes(tmp_path):
     succeed([PACKAGING / "install-tools"], 600)
     variables = os.environ | {"PATH": f"{BUILD}/release-tools/bin:{os.environ['PATH']}", "COSIGN_PASSWORD": ""}
     (tmp_path / "files").mkdir()
-    verify = "signer=(--key ../project.pub --insecure-ignore-tlog)\n" + block("deploy/verifying.md", "verify-blob")
+    verify = "signer=(--key ../project.pub --insecure-ignore-tlog)\n" + example("verify-files")
 
     def verifies_after(change):
         succeed(["bash", "-ec", change], cwd=tmp_path / "files", env=variables)

@@ -13,7 +13,8 @@ import pytest
 
 from harness import manual, processes
 from harness.certificates import AUTHORITY, issue, signer
-from harness.deployment import DebianMachine, block, build_packages, debian_root, session, succeed
+from harness.deployment import DebianMachine, build_packages, debian_root, session, succeed
+from harness.examples import example
 from harness.paths import PYTHON_CLIENT
 from harness.timing import say, wait_for
 from harness.tls import create
@@ -21,13 +22,8 @@ from harness.tls import create
 # The first test can include the compilation, and the download of Debian.
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(2400)]
 
-PAGE = "deploy/three-servers.md"
-REPLACING_PAGE, RESTORE_PAGE = "operate/replacing-a-node.md", "operate/backup-and-restore.md"
-AUDIT_PAGE, NODES_PAGE = "operate/audit-log.md", "operate/declared-nodes.md"
-NETWORK_PAGE, SECURITY_PAGE = "deploy/networking.md", "deploy/security.md"
-GO, PYTHON, TYPESCRIPT = "../clients/go/README.md", "../clients/python/README.md", "../clients/typescript/README.md"
-INSTALL = block(PAGE, "apt install")
-AS_ADMINISTRATOR = block(PAGE, "export LEASEHOLD").splitlines(keepends=True)[0]
+INSTALL = example("servers-deb")
+AS_ADMINISTRATOR = example("servers-status").splitlines(keepends=True)[0]
 CONFIGURATION = "/etc/leasehold/leasehold.conf"
 #: The names of the page, by the addresses of the first machines of a LAN.
 NAMES = {"10.0.0.1": "a.example", "10.0.0.2": "b.example", "10.0.0.3": "c.example"}
@@ -77,7 +73,7 @@ class Operator:
         pathlib.Path(self.folder, "hosts").write_text(hosts())
         self.variables = os.environ | {"PATH": f"{self.folder}/local/bin:{os.environ['PATH']}"}
         self._exports = ""
-        self.shell(block(PAGE, "tar -x").replace("/usr/local", "local"))
+        self.shell(example("servers-archive").replace("/usr/local", "local"))
 
     def command(self, script):
         # The mount is private to this command.
@@ -111,7 +107,7 @@ def configure(machine, line):
 
 
 def lose_disk(machine):
-    machine.shell(block(REPLACING_PAGE, "mv /var/lib/leasehold"))
+    machine.shell(example("replace-disk"))
 
 
 def wait_until_as_declared(operator):
@@ -132,7 +128,7 @@ def wait_until_ready(machine):
 
 def is_revocation_audited(machine, operator):
     operator.shell("leasehold acquire a --ttl 10m; leasehold revoke a --now --note why")
-    return '"a","admin/ana","why"]' in machine.run(block(AUDIT_PAGE, "jq"))[1]
+    return '"a","admin/ana","why"]' in machine.run(example("audit-query"))[1]
 
 
 @pytest.fixture
@@ -146,9 +142,9 @@ def prepared(boot, deb, operator):
     machines = boot(3)
     for machine in machines:
         install(machine, deb)
-    operator.copy(block(PAGE, "cert create"), machines)
+    operator.copy(example("servers-certs"), machines)
     for machine in machines:
-        configure(machine, block(PAGE, "nodes ="))
+        configure(machine, example("servers-config"))
     return machines
 
 
@@ -158,23 +154,22 @@ def machines(prepared, operator):
     machines = prepared
     for machine in machines:
         # This returns on the first machine, although the others have not started yet.
-        machine.shell(block(PAGE, "systemctl enable"))
-    assert "initialized cluster" in machines[1].shell(block(PAGE, "leasehold init"))
+        machine.shell(example("servers-start"))
+    assert "initialized cluster" in machines[1].shell(example("servers-init"))
     for machine in machines:
         wait_until_ready(machine)
-    operator.shell(block(PAGE, "status --check") + block(PAGE, "rule add"))
+    operator.shell(example("servers-status") + example("servers-worker"))
     return machines
 
 
 def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, operator):
     assert [node["protection"] for node in operator.json("status")["nodes"]] == ["tls"] * 3
-    metrics = operator.shell(block(PAGE, "/metrics"))
+    metrics = operator.shell(example("servers-metrics"))
     assert "leasehold_claims_holding" in metrics and "process_resident_memory_bytes" in metrics
     for machine in machines:
         assert not re.search("certificate_|key_readable|few_descriptors", machine.journal("--priority=warning"))
 
-    assert block(RESTORE_PAGE, "backup-dir =") == block(PAGE, "backup-dir =")
-    configure(machines[0], block(PAGE, "backup-dir ="))
+    configure(machines[0], example("servers-backup-dir"))
     with machines[0].path(CONFIGURATION).open("a") as file:
         file.write("backup-every = 2s\naudit = /var/log/leasehold/audit.jsonl\n")
     machines[0].shell("systemctl restart leasehold")
@@ -183,7 +178,7 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
     wait_for(lambda: "audited" in machines[0].path("/var/log/leasehold/audit.jsonl").read_text(), 60, "the audit line")
     # A child process saves the backup, so the confinement must allow one.
     wait_for(lambda: any(machines[0].path("/var/backups/leasehold").glob("*.backup")), 120, "the first backup", 1)
-    command, shown = session(block(RESTORE_PAGE, "$ ls"))
+    command, shown = session(example("backup-list"))
     assert re.sub("[0-9a-f]", "0", shown.split()[0]) in re.sub("[0-9a-f]", "0", machines[0].shell(command)).split()
 
 
@@ -199,7 +194,7 @@ def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machine
         wait_until_ready(machine)
     for machine in machines:
         old, settings = machine.service("MainPID"), machine.path(CONFIGURATION).read_text()
-        install(machine, newer, block("operate/upgrading.md", "apt install"))
+        install(machine, newer, example("upgrade"))
         assert machine.service("MainPID") not in ("0", old), "the upgrade did not restart the node"
         assert machine.path(CONFIGURATION).read_text() == settings
 
@@ -207,7 +202,7 @@ def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machine
     machine = machines[2]
     lose_disk(machine)
     pid = machine.service("MainPID")
-    machine.shell(block(REPLACING_PAGE, "health --ready"))
+    machine.shell(example("replace-disk-wait"))
     assert [node["id"] for node in wait_until_as_declared(operator)["nodes"]] == [1, 2, 4]
     assert (machine.service("MainPID"), machine.service("ActiveState")) == (pid, "active")
 
@@ -229,22 +224,22 @@ def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
     wait_for(lambda: "waits for a majority" in survivor.journal(), 60, "the advice to restore", 0.5)
 
     pid = survivor.service("MainPID")
-    survivor.shell(block(RESTORE_PAGE, "/root/last.backup --data") + block(RESTORE_PAGE, "runuser"))
+    survivor.shell(example("restore-save-last") + example("restore"))
     assert wait_until_as_declared(operator)["cluster"] != old
     assert survivor.service("MainPID") == pid and survivor.path("/var/lib/leasehold/previous/identity").exists()
-    operator.shell(block(RESTORE_PAGE, "end-quarantine --force"))
+    operator.shell(example("restore-end-quarantine"))
     assert int(operator.json("acquire after --ttl 15s")["token"]) > token
 
 
 def test_running_service_notices_a_changed_list(machines):
-    configure(machines[0], block(REPLACING_PAGE, "nodes ="))
+    configure(machines[0], example("nodes-add"))
     wait_for(lambda: re.search("nodes_declared .*e.example", machines[0].journal()), 60, "the new list", 0.5)
 
 
 def test_reload_loads_a_new_certificate_in_the_same_process(machines, operator):
     machine, pid = machines[0], machines[0].service("MainPID")
-    operator.copy(block(PAGE, "cert renew"), machines)
-    machine.shell(block(PAGE, "systemctl reload"))
+    operator.copy(example("servers-renew"), machines)
+    machine.shell(example("servers-reload"))
     wait_for(lambda: "certificate_loaded" in machine.journal(), 60, "the new certificate", 0.2)
     assert (machine.service("MainPID"), machine.service("ActiveState")) == (pid, "active")
 
@@ -253,7 +248,7 @@ def test_reload_loads_a_new_certificate_in_the_same_process(machines, operator):
     machine.shell("mv /var/log/leasehold/audit.jsonl /var/log/leasehold/old; systemctl reload leasehold")
     wait_for(machine.path("/var/log/leasehold/audit.jsonl").exists, 60, "a new audit log")
 
-    machine.path("/etc/logrotate.d/leasehold").write_text(block(AUDIT_PAGE, "postrotate"))
+    machine.path("/etc/logrotate.d/leasehold").write_text(example("audit-logrotate"))
     machine.shell("logrotate --force /etc/logrotate.conf; test -e /var/log/leasehold/audit.jsonl.1")
     wait_for(lambda: is_revocation_audited(machine, operator), 60, "a line after the rotation", 0.5)
 
@@ -267,7 +262,7 @@ def test_mistake_in_the_file_fails_reload_and_upgrade_and_the_node_keeps_running
     wait_for(lambda: "backupdir" in machine.shell(f"leasehold status --config {CONFIGURATION} || true"), 30, "the problem", 0.5)
     machine.shell(f"sed -i /backupdir/d {CONFIGURATION}; dpkg --configure leasehold")
     assert machine.service("MainPID") not in ("0", pid)
-    assert machine.path("/usr/share/doc/leasehold/manual/operate/backup-and-restore.md").exists()
+    assert machine.path("/usr/share/doc/leasehold/manual/README.md").exists()
 
 
 def test_journal_has_the_levels_as_priorities(machines):
@@ -310,11 +305,11 @@ def test_volume_snapshot_is_restored(machines, operator):
     old, token = operator.json("status")["cluster"], int(operator.json("acquire before --ttl 1s")["token"])
     for machine in machines:
         machine.shell("systemctl stop leasehold; cp -a /var/lib/leasehold /mnt/snapshot; rm -r /var/lib/leasehold/*")
-    machines[0].shell(block(RESTORE_PAGE, "/mnt/snapshot"))
+    machines[0].shell(example("restore-snapshot"))
     for machine in machines:
         machine.shell("systemctl start leasehold")
     assert wait_until_as_declared(operator)["cluster"] != old
-    operator.shell(block(RESTORE_PAGE, "end-quarantine --force"))
+    operator.shell(example("restore-end-quarantine"))
     assert int(operator.json("acquire after --ttl 15s")["token"]) > token
 
 
@@ -325,7 +320,7 @@ def test_restore_blocks_identities(machines, operator):
         machine.shell("systemctl stop leasehold")
     for machine in machines:
         lose_disk(machine)
-    restore = block(RESTORE_PAGE, "--block").replace("…", f"- --config {CONFIGURATION} <last.backup")
+    restore = example("restore-block").replace("…", f"- --config {CONFIGURATION} <last.backup")
     machines[0].shell(f"runuser -u leasehold -- {restore}")
     wait_until_as_declared(operator)
     for identity, status in {"client-worker": 0, "client-stolen": 77, "admin-eve": 77}.items():
@@ -340,16 +335,16 @@ def test_status_and_journal_show_a_stopped_node(machines, operator):
 
     wait_until_as_declared(operator)
     machines[0].shell("systemctl stop leasehold")
-    command, shown = session(block("operate/monitoring.md", "$ leasehold status"))
+    command, shown = session(example("status"))
     wait_for(lambda: words(operator.shell(f"{command.strip()} | tee status.log")) == words(shown), 60, "the page's status", 1)
-    status, journal = block("operate/troubleshooting.md", "journalctl").splitlines()
+    status, journal = example("troubleshoot").splitlines()
     assert "(node_unreachable)" in operator.shell(status)
     wait_for(lambda: "warning node_unreachable" in machines[1].shell(journal), 60, "the warning", 0.5)
 
 
 def test_node_is_removed_by_hand(machines, operator):
     wait_until_as_declared(operator)
-    operator.shell("leasehold settings set automation off\n" + block(REPLACING_PAGE, "node remove"))
+    operator.shell("leasehold settings set automation off\n" + example("node-remove"))
     members = "leasehold node list --endpoints a.example:7401"
     wait_for(lambda: re.findall(r"(\w).example:7401", operator.shell(members)) == ["a", "b"], 60, "two members", 0.5)
 
@@ -362,7 +357,7 @@ def test_firewall_admits_only_nodes_and_clients(machines, lan):
     outside, guarded, peer = lan.machines[:3]
     outside.configure("ip", "address", "add", "10.0.1.1/24", "dev", "lan")
     guarded.configure("ip", "route", "add", "10.0.1.0/24", "dev", "lan")
-    guarded.configure("nft", block(SECURITY_PAGE, "table inet"))
+    guarded.configure("nft", example("firewall"))
     assert open_ports(peer, peer.address) == [7401, 7501]
     assert open_ports(outside, "10.0.1.1") == [7401]
     assert open_ports(outside, outside.address) == []
@@ -371,10 +366,10 @@ def test_firewall_admits_only_nodes_and_clients(machines, lan):
 def test_libraries_connect_with_the_variables_of_their_readmes(machines, operator, binary, tmp_path_factory):
     operator.shell("(umask 077; leasehold credential create client/worker >credential)")
     for language, exports, source in (
-        ("python", block(PYTHON, "export LEASEHOLD"), block(PYTHON, "leasehold.Client")),
-        ("python", block(PYTHON, "export LEASEHOLD"), block(PYTHON, "leasehold.AsyncClient")),
-        ("go", block(GO, "export LEASEHOLD"), block(GO, "package main")),
-        ("js", block(TYPESCRIPT, "export LEASEHOLD"), block(TYPESCRIPT, "new Client")),
+        ("python", example("python-connect"), example("python-start")),
+        ("python", example("python-connect"), example("python-start-async")),
+        ("go", example("go-connect"), example("leader.go")),
+        ("js", example("typescript-connect"), example("leader.js")),
     ):
         command = shlex.join(map(str, manual.build(language, source, tmp_path_factory.mktemp(language), binary)))
         log = pathlib.Path(operator.folder, "library.log")
@@ -392,12 +387,12 @@ def test_libraries_connect_with_the_variables_of_their_readmes(machines, operato
 
 def test_same_line_on_every_machine_forms_a_cluster(prepared, operator):
     for machine in prepared:
-        machine.start(block(NODES_PAGE, "leasehold serve"))
-    on_a_node, elsewhere = block(NODES_PAGE, "leasehold init").splitlines()
+        machine.start(example("nodes-serve"))
+    on_a_node, elsewhere = example("nodes-init").splitlines()
     assert "initialized cluster" in operator.shell(elsewhere)
     assert "initialized cluster" not in prepared[0].shell(on_a_node)
     operator.shell(AS_ADMINISTRATOR)
-    wait_for(lambda: block(NODES_PAGE, "automation idle") in operator.shell("leasehold status || true"), 60, "three voters", 1)
+    wait_for(lambda: example("nodes-status") in operator.shell("leasehold status || true"), 60, "three voters", 1)
 
 
 def test_nodes_with_an_audit_log_other_timing_and_a_public_certificate_work_together(stage, prepared, operator):
@@ -408,9 +403,9 @@ def test_nodes_with_an_audit_log_other_timing_and_a_public_certificate_work_toge
     web = issue(stage, "web", signer(root), "extendedKeyUsage=serverAuth", "subjectAltName=DNS:leases.example.com")
     shutil.copytree(web, public.path("/etc/leasehold/http"), ignore=shutil.ignore_patterns("ca.crt"))
     for machine, command in (
-        (audited, block(AUDIT_PAGE, "--audit")),
-        (distant, block(NETWORK_PAGE, "--election-timeout")),
-        (public, block(SECURITY_PAGE, "--http-tls")),
+        (audited, example("audit-serve")),
+        (distant, example("serve-across-regions")),
+        (public, example("serve-public-ca")),
     ):
         machine.start(command.replace("…", f"--config {CONFIGURATION}"))
     operator.shell(AS_ADMINISTRATOR + "leasehold init")
@@ -430,7 +425,7 @@ def test_nodes_form_a_cluster_through_mapped_ports(prepared, operator, lan):
     with pytest.raises(subprocess.TimeoutExpired):
         init.wait(2)
     for machine in prepared:
-        machine.start(block(NETWORK_PAGE, ":17401").replace("--node-name a.example", f"--node-name {NAMES[machine.address]}"))
+        machine.start(example("serve-behind-nat").replace("--node-name a.example", f"--node-name {NAMES[machine.address]}"))
     assert init.wait(60) == 0
     assert wait_until_as_declared(operator)["nodes"][0]["peer_address"] == "a.example:17501"
     operator.shell("leasehold acquire a --ttl 15s; curl --fail --cacert certs/ca.crt https://a.example:17601/readyz")

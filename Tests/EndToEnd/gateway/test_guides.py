@@ -9,12 +9,11 @@ import pytest
 
 from harness import packages, processes
 from harness.command_line import Dev
-from harness.deployment import block, succeed
+from harness.deployment import succeed
+from harness.examples import example
 from harness.timing import wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
-
-HTTP, CONSUL, KUBERNETES = "clients/http.md", "clients/consul.md", "clients/kubernetes-lease-api.md"
 
 
 @pytest.fixture(scope="module")
@@ -51,34 +50,34 @@ class Terminal:
 
 def test_consul_clients_hold_locks(tools, namespace, stage):
     terminal = Terminal(stage, tools)
-    assert "I hold the lock\nI hold a slot\n" in terminal.run_with_gateway(block(CONSUL, "I hold a slot"))
-    assert terminal.run(block(CONSUL, "session/create")).count("true") == 2
-    assert "leading with token" in succeed([sys.executable, "-Bc", block(CONSUL, "import consul")], **terminal.options)
-    assert re.search(r"LockIndex +\d{16}", terminal.run(block(CONSUL, "-detailed")))
+    assert "I hold the lock\nI hold a slot\n" in terminal.run_with_gateway(example("consul-lock"))
+    assert terminal.run(example("consul-curl")).count("true") == 2
+    assert "leading with token" in succeed([sys.executable, "-Bc", example("consul-python")], **terminal.options)
+    assert re.search(r"LockIndex +\d{16}", terminal.run(example("consul-token")))
     holder = processes.start(["consul", "lock", "jobs/nightly", "touch held; exec sleep 600"], **terminal.options)
     wait_for((terminal.home / "held").exists, 60, "the lock")
-    assert "consul-session/" in terminal.run(block(CONSUL, "revoke"))
+    assert "consul-session/" in terminal.run(example("consul-revoke"))
     wait_for(lambda: holder.poll() is not None, 60, "the end of the holder")
 
 
 def test_kubernetes_clients_hold_leases(tools, namespace, stage):
     terminal = Terminal(stage, tools)
-    setup = block(KUBERNETES, "use-context")
-    output = terminal.run(setup + block(KUBERNETES, "kubectl apply") + block(KUBERNETES, "jsonpath"))
+    setup = example("lease-api-context")
+    output = terminal.run(setup + example("lease-api-apply") + example("lease-api-token"))
     terminal.run(f"leasehold check k8s/default/nightly --token {output.split()[-1]}")
-    terminal.run(block(KUBERNETES, "revoke"))
+    terminal.run(example("lease-api-revoke"))
     assert "worker-1" not in terminal.run(setup + "kubectl get lease nightly")
     log = terminal.home / "elector.log"
     with open(log, "wb") as file:
-        processes.start([sys.executable, "-Buc", block(KUBERNETES, "import os")], stdout=file, **terminal.options)
+        processes.start([sys.executable, "-Buc", example("lease-api-python")], stdout=file, **terminal.options)
     token = wait_for(lambda: re.search(r"token (\d+)\n", log.read_text()), 120, "the leader")[1]
     terminal.run(f"leasehold check k8s/default/reports --token {token}")
 
 
 def test_clients_are_accepted_with_their_credentials(tools, namespace, stage):
     terminal = Terminal(stage, tools, tls=True)
-    (terminal.home / "rules").write_text(block(CONSUL, "hold consul-session/"))
-    assert "I hold the lock" in terminal.run_with_gateway(block(CONSUL, "rule set"))
-    assert re.search(r'"leases": \[.*"jobs/cleanup"', terminal.run(block(HTTP, "--cacert")))
-    script = block(KUBERNETES, "use-context") + block(KUBERNETES, "tokenFile") + block(KUBERNETES, "kubectl apply")
+    (terminal.home / "rules").write_text(example("consul-rules"))
+    assert "I hold the lock" in terminal.run_with_gateway(example("consul-credential"))
+    assert re.search(r'"leases": \[.*"jobs/cleanup"', terminal.run(example("http-credential")))
+    script = example("lease-api-context") + example("lease-api-tls") + example("lease-api-apply")
     assert "worker-1" in terminal.run(script)

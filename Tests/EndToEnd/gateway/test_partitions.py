@@ -5,7 +5,8 @@ import json
 import pytest
 
 from harness.command_line import check_documented
-from harness.deployment import block, succeed
+from harness.deployment import succeed
+from harness.examples import example
 from harness.gateway import API, Caller, metrics_of, start_http
 from harness.timing import boot_time, wait_for
 
@@ -32,10 +33,10 @@ def test_index_from_the_future_is_named_as_the_cause(address):
 
 
 def test_example_of_the_manual(address):
-    example = block("clients/write-a-client.md", "assignments/clicks").replace("127.0.0.1:7601", address)
-    example = example.replace("curl ", "curl -sf ")
+    script = example("http-partitions").replace("127.0.0.1:7601", address)
+    script = script.replace("curl ", "curl -sf ")
     # A follower may apply an acquire a moment after the leader has answered it, so the reads are repeated below.
-    member, _, lease, _ = map(json.loads, succeed(["bash", "-ec", example], 60).splitlines())
+    member, _, lease, _ = map(json.loads, succeed(["bash", "-ec", script], 60).splitlines())
     caller = Caller(address)
     assert caller.get(f"{API}assignments/clicks?worker=8127&min_index={member['claim']}")["assigned"] == [0, 1, 2, 3]
     group = caller.get(f"{API}partitions/clicks?min_index={lease['claim']}")

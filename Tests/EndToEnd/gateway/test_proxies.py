@@ -17,7 +17,8 @@ import pytest
 
 from harness import network, processes
 from harness.access import new_credential
-from harness.deployment import block, succeed
+from harness.deployment import succeed
+from harness.examples import example
 from harness.gateway import API, SecureCluster, queue_length, reachable, start_http
 from harness.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, renewed
 from harness.paths import PYTHON_CLIENT
@@ -26,7 +27,6 @@ from harness.proxy import HOST, PREFIX, Proxy
 from harness.timing import boot_time, say, wait_for
 from harness.tls import add
 
-PAGE = "deploy/behind-a-proxy.md"
 PROGRAMS = ["haproxy", "nginx"]
 
 
@@ -51,7 +51,7 @@ def proxy_folder(stage, certificates):
 
 
 def start_gateway_of_page(stage, cluster, trust):
-    certify, serve = ([stage.binary, *shlex.split(line)[1:]] for line in block(PAGE, "leasehold gateway").splitlines())
+    certify, serve = ([stage.binary, *shlex.split(line)[1:]] for line in example("proxy-gateway").splitlines())
     assert processes.run(certify, 20, cwd=stage.directory)[0] == 0, f"exit status of {certify}"
     serve[serve.index("--endpoints") + 1] = cluster.endpoints
     processes.start([*serve, "--http-direct"], cwd=stage.directory)
@@ -87,8 +87,8 @@ def test_curl_lines_of_the_page_acquire_and_read(proxy, tmp_path):
     (tmp_path / ".curlrc").write_text(f"fail-with-body\ncacert {proxy.folder}/ca.crt\nconnect-to {HOST}:443:{proxy.address}\n")
     (tmp_path / "worker.header").write_text(f"Authorization: Bearer {proxy.credential}\n")
     caller = proxy.connect()
-    leases = caller.post("acquire", name="crawl/https://example.com", ttl="10m"), curl(block(PAGE, "v1/acquire"))
-    assert [holder["claim"] for holder in curl(block(PAGE, "--data-urlencode"))["holders"]] == [leases[0]["claim"]]
+    leases = caller.post("acquire", name="crawl/https://example.com", ttl="10m"), curl(example("proxy-acquire"))
+    assert [holder["claim"] for holder in curl(example("proxy-slashes"))["holders"]] == [leases[0]["claim"]]
     for lease in leases:
         assert caller.post("release", name=lease["name"], claim=lease["claim"])["released"]
 

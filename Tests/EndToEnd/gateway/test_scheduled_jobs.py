@@ -11,12 +11,10 @@ from harness import processes
 from harness.access import new_credential, set_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.deployment import block
+from harness.examples import example
 from harness.gateway import API, Caller, SecureCluster, followers, metrics_of, queue_length, reachable, start_http
 from harness.python_client import environment
 from harness.timing import avoid_midnight, wait_for
-
-PAGE = "use/scheduled-jobs.md"
 
 
 @pytest.fixture(scope="module")
@@ -55,13 +53,13 @@ def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
     avoid_midnight()
     os.symlink(stage.binary, f"{stage.directory}/leasehold")
     line = CommandLine(stage.binary, cluster.endpoints, PATH=f"{stage.directory}:{os.environ['PATH']}")
-    status, output, error = processes.run(["bash", "-c", block(PAGE, "--force")], 60, env=line.environment)
+    status, output, error = processes.run(["bash", "-c", example("job-force")], 60, env=line.environment)
     assert status == 0, error
     assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed.*\)\n", output), output
 
 
 def test_requests_of_the_manual_record_a_success_and_skip_the_second_run(address):
-    script = block(PAGE, "curl").replace("127.0.0.1:7601", address)
+    script = example("job-http").replace("127.0.0.1:7601", address)
     status, output, error = processes.run(["bash", "-ec", f"{script}\n{script}"], 60)
     assert status == 0, error
     assert output.count("writing the report") == 1 and "already_done" in output, output
@@ -73,15 +71,15 @@ def test_python_job_runs_after_a_failure_and_then_only_by_force(address, caller)
     avoid_midnight()
     # With the tolerance for an early scheduler, these occurrences begin at midnight.
     schedule = 'once_per="week", at="Mon 00:01", zone="UTC"'
-    example = f'result = client.run_job("reports/weekly", lambda lease: make_report(lease.token), {schedule})\n'
+    call = f'result = client.run_job("reports/weekly", lambda lease: make_report(lease.token), {schedule})\n'
     code = f"""
 make_report = lambda token: 1 / 0
 try:
-    {example}
+    {call}
 except ZeroDivisionError:
     make_report = lambda token: "made"
-{example}print(result.value)
-{example}print(result.value)
+{call}print(result.value)
+{call}print(result.value)
 print(client.run_job("reports/weekly", lambda lease: "by hand", {schedule}, force=True).value)
 """
     command, variables = python(address, code)

@@ -9,7 +9,6 @@ import re
 import shutil
 import signal
 import subprocess
-import textwrap
 
 from harness import processes
 from harness.packages import system_program
@@ -31,14 +30,6 @@ def build_packages(folder, *flags):
     binary = os.environ.get("LEASEHOLD_STATIC")
     succeed([PACKAGING / "build", "--output", folder, *(["--binary", binary] if binary else []), *flags], 1800)
     return folder
-
-
-def block(page, words):
-    """The first block of code with these words in a page of the manual."""
-    text = (TOP / "Tools/manual" / page).read_text(encoding="utf-8")
-    blocks = [code for code in re.findall(r"^ *```\w*\n(.*?)^ *```", text, re.DOTALL | re.MULTILINE) if words in code]
-    assert blocks, f"{page} does not show {words!r}"
-    return textwrap.dedent(blocks[0])
 
 
 def session(text):

@@ -7,7 +7,7 @@ import threading
 import time
 
 from harness import processes
-from harness.paths import TOP
+from harness.examples import example
 from harness.timing import wait_for
 
 
@@ -44,9 +44,8 @@ class Terminal:
 
 def play(dev, line):
     """Returns the three terminals, and the time and description of each step."""
-    section = (TOP / "README.md").read_text().split("\n## A first session\n")[1].split("\n## ")[0]
-    run = re.search(r"```sh\n(leasehold run .*?)\n```", section, re.DOTALL)[1]
-    get, kill, status = re.findall(r"`((?:leasehold|kill) [^`]+)`", section)
+    run = example("first-session").strip()
+    get = f"leasehold get {run.split()[2]}"
     ttl, token = int(re.search(r"--ttl (\d+)s", run)[1]), r"token (\d+)\s"
     environment = line.environment | {"PATH": f"{os.path.dirname(line.binary)}:{os.defpath}", "TERM": "xterm"}
     first, second, third = terminals = [Terminal(environment) for _ in range(3)]
@@ -62,14 +61,14 @@ def play(dev, line):
     assert not second.find(token)
 
     steps.append((time.monotonic(), "Kill the holder. Its command ends, and the other takes over with a higher token."))
-    assert third.type(kill.replace("PID", third.expect(r"holder +\S+:(\d+)\s"))).wait(60) == 0
+    assert third.type("kill -9 " + third.expect(r"holder +\S+:(\d+)\s")).wait(60) == 0
     assert int(second.expect(token, 6)) > int(first.expect(token))
     work_of_first = first.find(token)
 
     steps.append((time.monotonic(), "Kill the cluster's leader. The work continues with the same token."))
-    assert third.type(kill.replace("PID", str(dev.pids[line.value(None, "status")["leader"]]))).wait(60) == 0
+    assert third.type(f"kill -9 {dev.pids[line.value(None, 'status')['leader']]}").wait(60) == 0
     second.expect(token, len(second.find(token)) + 3)
-    third.type(status).wait(60)
+    third.type("leasehold status").wait(60)
     third.expect("unreachable")
     second.expect(token, len(second.find(token)) + ttl)
     assert successor.poll() is None and len(set(second.find(token))) == 1

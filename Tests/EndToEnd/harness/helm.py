@@ -14,11 +14,11 @@ import tempfile
 import threading
 
 from harness import ports, processes
-from harness.deployment import block, succeed
+from harness.deployment import succeed
+from harness.examples import example
 from harness.paths import BUILD, PROGRAMS
 from harness.timing import wait_for
 
-PAGE = "deploy/kubernetes.md"
 #: Helm and kubectl come from `install --nightly`, or else from the machine.
 PATH = f"{BUILD}/kubernetes/bin:{os.environ['PATH']}"
 NODES = "app.kubernetes.io/component=node"
@@ -63,7 +63,7 @@ class Release:
         (self.folder / "kubeconfig").write_text(self.shell("kubectl config view --flatten --minify"))
         self._variables["KUBECONFIG"] = str(self.folder / "kubeconfig")
         self._replacements = {"leasehold-system": self.namespace}
-        self.follow("kubectl create namespace")
+        self.follow(example("k8s-namespace"))
         self.shell(f"kubectl label namespace {self.namespace} pod-security.kubernetes.io/enforce=restricted")
         template = """'{.metadata.name} {.status.containerStatuses[0].containerID}{"\\n"}'"""
         self._pod_watch = self._start(f"kubectl get pods --watch -o jsonpath={template}", stdout=subprocess.PIPE, text=True)
@@ -89,46 +89,45 @@ class Release:
         """Runs commands that must succeed. Returns their output."""
         return succeed(["bash", "-eo", "pipefail", "-c", script], TIMEOUT, env=self._variables, cwd=self.folder)
 
-    def text(self, words, replacements=None):
-        """The block of the guide with these words, for this namespace."""
-        text = block(PAGE, words)
+    def text(self, text, replacements=None):
+        """An example of the guide, for this namespace."""
         for old, new in (replacements or {}).items():
-            assert old in text, f"the guide's block with {words!r} lacks {old!r}"
+            assert old in text, f"the example lacks {old!r}"
             text = text.replace(old, new)
         for old, new in self._replacements.items():
             text = text.replace(old, new)
         return text
 
-    def follow(self, words, replacements=None):
-        """Runs the block of the guide with these words. Returns its output."""
-        return self.shell(self.text(words, replacements))
+    def follow(self, text, replacements=None):
+        """Runs an example of the guide. Returns its output."""
+        return self.shell(self.text(text, replacements))
 
     def install(self, values="", initializes=True):
         flags = f"--set image.tag={self.tag},podLabels.test={self.namespace} {values}"
-        self.follow("helm install", {"--set image.repository=registry.example.com/leasehold": flags})
+        self.follow(example("k8s-install"), {"--set image.repository=registry.example.com/leasehold": flags})
         if initializes:
-            assert "initialized cluster" in self.follow("leasehold init")
+            assert "initialized cluster" in self.follow(example("k8s-init"))
         else:
             self.shell("kubectl rollout status statefulset/leasehold")
 
     def worker_manifest(self):
         """The DaemonSet of the guide, with the image under test."""
-        return re.sub(r"registry.example.com/leasehold:\S+", f"localhost/leasehold:{self.tag}", self.text("kind: DaemonSet"))
+        return re.sub(r"registry.example.com/leasehold:\S+", f"localhost/leasehold:{self.tag}", self.text(example("k8s-worker")))
 
     def scale(self, replicas, flags="--wait"):
-        self.follow("replicas=5", {"replicas=5 --wait": f"replicas={replicas} {flags}"})
+        self.follow(example("k8s-scale"), {"replicas=5 --wait": f"replicas={replicas} {flags}"})
 
     @contextlib.contextmanager
     def administrator(self):
         """Forwards the ports as the guide does. Commands in the body have the administrator's variables."""
         base, earlier = ports.free_base(), (dict(self._variables), dict(self._replacements))
         local = {"7401": base + 1, "7601": base + 201}
-        command = self.text("port-forward", {f"{port}:": f"{own}:" for port, own in local.items()})
+        command = self.text(example("k8s-port-forward"), {f"{port}:": f"{own}:" for port, own in local.items()})
         forwarder = self._start(command, stdout=subprocess.PIPE, text=True)
         try:
             assert forwarder.stdout.readline().startswith("Forwarding")
             self._replacements |= {f"127.0.0.1:{port}": f"127.0.0.1:{own}" for port, own in local.items()}
-            self._variables |= dict(re.findall(r"(LEASEHOLD_\w+)=(\S+)", self.text("export LEASEHOLD_")))
+            self._variables |= dict(re.findall(r"(LEASEHOLD_\w+)=(\S+)", self.text(example("k8s-admin"))))
             yield
         finally:
             self._variables, self._replacements = earlier
@@ -265,7 +264,7 @@ class Holders:
     def __init__(self, release):
         self._release = release
         with release.administrator():
-            release.follow("cert client certs worker")
+            release.follow(example("k8s-worker-secret"))
         (release.folder / "worker.yaml").write_text(release.worker_manifest())
         release.shell("kubectl apply -f worker.yaml; kubectl rollout status daemonset/worker --timeout 2m")
         self._pods = list(release.pods("app=worker"))

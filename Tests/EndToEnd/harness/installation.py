@@ -13,8 +13,7 @@ import time
 from harness import processes, python_client
 from harness.command_line import CommandLine
 from harness.declared import DeclaredCluster
-from harness.deployment import block
-from harness.manual import MANUAL
+from harness.examples import example
 from harness.network import Names
 from harness.prometheus import Prometheus
 from harness.timing import wait_for
@@ -32,19 +31,16 @@ with leasehold.Client().lease(sys.argv[1], wait=30) as lease:
 
 
 class Procedure:
-    """A section of the manual. A test quotes each step before it takes that step, and fails if the page differs."""
+    """Steps of the manual. A test takes their commands from here, and fails if the page lacks one or has another order."""
 
-    def __init__(self, page, heading):
-        section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", (MANUAL / page).read_text(), re.DOTALL | re.MULTILINE)
-        assert section, f"{page} has no section {heading!r}"
-        without_links = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", section[1])
-        self._remaining = " ".join(without_links.replace("`", "").split())
+    def __init__(self, text):
+        self._remaining = " ".join(text.replace("`", "").split())
 
-    def step(self, words):
-        """Returns the words, which must come after those of the previous step."""
-        assert words in self._remaining, f"the remaining steps lack {words!r}"
-        self._remaining = self._remaining.partition(words)[2]
-        return words
+    def step(self, command):
+        """Returns the command, which must come after that of the previous step."""
+        assert command in self._remaining, f"the remaining steps lack {command!r}"
+        self._remaining = self._remaining.partition(command)[2]
+        return command
 
 
 class Installation:
@@ -207,9 +203,7 @@ class Installation:
 
     @staticmethod
     def _job(targets):
-        return re.sub(
-            r"targets: \[.*?\]", f"targets: {json.dumps(sorted(set(targets)))}", block("operate/metrics.md", "scrape_configs")
-        )
+        return re.sub(r"targets: \[.*?\]", f"targets: {json.dumps(sorted(set(targets)))}", example("prometheus-config"))
 
     def start_prometheus(self, configuration):
         self.prometheus = Prometheus(self.deployed / "prometheus", configuration)

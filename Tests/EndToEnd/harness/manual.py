@@ -1,4 +1,4 @@
-"""Finds, builds and starts the examples of the manual."""
+"""Builds and starts the examples of the manual."""
 
 import os
 import pathlib
@@ -7,25 +7,13 @@ import shutil
 import signal
 import sys
 import tempfile
-import textwrap
 
 from harness import libraries, packages, processes, public_api, python_client
 from harness.paths import TOP
 from harness.timing import wait_for
 
-MANUAL, LIBRARIES = TOP / "Tools/manual", TOP / "Tools/clients"
+LIBRARIES = TOP / "Tools/clients"
 TIMEOUT = 60
-
-
-def examples(page):
-    """The blocks of code on a page, by their heading of level 2, their language, and their number among those."""
-    found, heading = {}, ""
-    pattern = re.compile(r"^## ([^\n]+)|^ *```([^\n]*)\n(.*?)^ *```", re.DOTALL | re.MULTILINE)
-    for title, language, code in pattern.findall((MANUAL / page).read_text()):
-        heading = title or heading
-        if not title:
-            found[heading, language, sum(key[:2] == (heading, language) for key in found)] = textwrap.dedent(code)
-    return found
 
 
 def run_tool(command, folder, **variables):

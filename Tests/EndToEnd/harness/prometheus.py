@@ -9,7 +9,7 @@ import urllib.request
 
 from harness import processes
 from harness.access import new_credential
-from harness.deployment import block
+from harness.examples import example
 from harness.paths import TOP
 from harness.ports import free_base
 
@@ -51,7 +51,7 @@ def start_prometheus(cluster, interval="1s"):
     """Starts Prometheus with the configuration of the documentation. Returns a function that runs a query."""
     folder = pathlib.Path(cluster.identity).parent
     _, secret = new_credential(cluster.line, "client/prometheus")
-    configuration = block("operate/metrics.md", "scrape_configs")
+    configuration = example("prometheus-config")
     for node in cluster.running:
         configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)
     (folder / "prometheus.credential").write_text(secret)

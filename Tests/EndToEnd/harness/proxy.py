@@ -7,13 +7,12 @@ import pathlib
 import re
 
 from harness import processes
-from harness.deployment import block
+from harness.examples import example
 from harness.gateway import Caller
 from harness.packages import system_program
 from harness.timing import wait_for
 
-PAGE = "deploy/behind-a-proxy.md"
-CONFIGURATIONS = {"haproxy": block(PAGE, "listen leasehold"), "nginx": block(PAGE, "upstream leasehold")}
+CONFIGURATIONS = {"haproxy": example("proxy-haproxy"), "nginx": example("proxy-nginx")}
 HOST, PREFIX = "leases.example.com", "/locks"
 #: What `nginx.conf` has around the block of the page. It keeps all files in one folder.
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}

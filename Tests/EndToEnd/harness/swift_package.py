@@ -6,7 +6,7 @@ import re
 import shutil
 import subprocess
 
-from harness.manual import examples
+from harness.examples import examples_on
 from harness.paths import SWIFT_GUIDES, TOP
 
 SOURCES = TOP / "Tools/examples/server"
@@ -41,7 +41,7 @@ let package = Package(
 
 def first_package():
     """Returns the `Package.swift` of the guide "Getting started", for this checkout. Its target is `billing`."""
-    arguments = examples(SWIFT_GUIDES / "GettingStarted.md")["Overview", "", 0]
+    arguments = examples_on(SWIFT_GUIDES / "GettingStarted.md")[0].code
     # In a release, the guide names a tag that does not exist yet when the tests run.
     arguments = re.sub(r"\.package\(.*\)", f'.package(path: "{TOP}")', arguments)
     arguments = re.sub(r'package: ".*?"', f'package: "{TOP.name}"', arguments)

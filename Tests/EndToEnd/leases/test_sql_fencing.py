@@ -7,12 +7,12 @@ import sqlite3
 import pytest
 
 from harness import packages
-from harness.deployment import block
+from harness.examples import example
 from harness.postgres import running_postgres
 
 #: Tokens have 16 digits.
 BASE = 1_800_000_000_000_000
-WRITE, READ = block("use/fencing.md", "UPDATE accounts"), block("use/fencing.md", "SELECT balance")
+WRITE, READ = example("fence-write"), example("fence-read")
 
 
 class Database:
@@ -21,7 +21,7 @@ class Database:
     def __init__(self, connect, adapt=lambda text: text):
         self.connect, self._adapt = connect, adapt
         connection = connect()
-        connection.execute(block("use/fencing.md", "CREATE TABLE fence"))
+        connection.execute(example("fence-table"))
         connection.execute("CREATE TABLE accounts (id INT PRIMARY KEY, balance INT)")
         connection.execute("INSERT INTO accounts VALUES (7, 100)")
 

@@ -26,14 +26,13 @@ from harness.default_clients import (
     check_first_grants,
     longest_waits,
 )
-from harness.deployment import block
+from harness.examples import example
 from harness.packages import system_program
 from harness.timing import boot_time, milliseconds, say, wait_for
 from harness.tls import add, create
 
 pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(300)]
 
-PAGE = "deploy/networking.md"
 #: The seconds within which a balancer must stop offering a failed node.
 LONGEST_REACTION = 2
 #: For so many seconds, a node that is cut off from the others can still pass its checks.
@@ -106,7 +105,7 @@ class HAProxy:
 
     def __init__(self, scene):
         self._nodes, directory = scene.cluster.nodes.values(), scene.stage.directory
-        self._socket, text = f"{directory}/haproxy.socket", block(PAGE, "mode tcp")
+        self._socket, text = f"{directory}/haproxy.socket", example("tcp-balancer")
         if scene.certs:
             text = text.replace("/etc/leasehold", scene.certs)
         else:

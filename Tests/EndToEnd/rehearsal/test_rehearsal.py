@@ -10,7 +10,8 @@ import sys
 import pytest
 
 from harness import network, processes, tutorial
-from harness.deployment import PACKAGING, Containers, block, build_packages, succeed
+from harness.deployment import PACKAGING, Containers, build_packages, succeed
+from harness.examples import example
 from harness.paths import PYTHON_CLIENT
 from harness.registries import IMAGE, Registries, install_tools
 from harness.timing import boot_time, say, wait_for
@@ -19,14 +20,13 @@ from harness.workstation import Workstation, workstation_root
 # The first test can include the compilation, and the download of Debian.
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(2400)]
 
-PAGE = "installation.md"
 #: The build refuses this tag if the page names another version than the program.
-TAG = re.search(r"@(v\S+)", block(PAGE, "go get"))[1]
+TAG = re.search(r"@(v\S+)", example("install-go"))[1]
 #: The page's commands for the server and the library. Each language tries another package of the server.
 COMMANDS = {
-    "Python": (block(PAGE, "leasehold-server"), block(PAGE, "leasehold-client")),
-    "Go": (block(PAGE, ".tar.gz"), block(PAGE, "go get")),
-    "TypeScript": (block(PAGE, ".deb"), block(PAGE, "npm install")),
+    "Python": (example("install-server-pip"), example("install-python")),
+    "Go": (example("install-archive"), example("install-go")),
+    "TypeScript": (example("install-deb"), example("install-typescript")),
 }
 CLIENT = "import leasehold\nwith leasehold.Client().lease('hello') as lease: lease.save('held')"
 
@@ -74,7 +74,7 @@ def test_signatures_are_valid_only_for_their_key(registries, references):
 
 
 def test_documented_command_verifies_the_image(registries, references):
-    command = block("deploy/verifying.md", "cosign verify ").replace("localhost/", "localhost:443/")
+    command = example("verify-image").replace("localhost/", "localhost:443/")
     output = registries.run("bash", "-ec", f"signer=(--key cosign.pub --insecure-ignore-tlog)\n{command}", version=TAG[1:])
     assert references[0].split("@")[1] in output
 
@@ -107,20 +107,20 @@ def test_new_user_holds_a_lease_within_a_minute_and_finishes_the_tutorial(workst
     server, library = COMMANDS[language]
     began = boot_time()
     workstation.shell(server)
-    log = workstation.start(block(PAGE, "leasehold dev"))
+    log = workstation.start(example("install-dev"))
     wait_for(lambda: "Ctrl-C" in log.read_text(), 120, "the start of the cluster")
-    assert workstation.shell(block(PAGE, "leasehold run")) == "I hold the lease\n"
+    assert workstation.shell(example("install-first-lease")) == "I hold the lease\n"
     held = boot_time() - began
     workstation.shell(library)
     installed = boot_time() - began
     # A job that stops has an exit status too.
-    tutorial.check(language, workstation.shell(f"set +e\n{tutorial.script(language)}"))
+    tutorial.check(workstation.shell(f"set +e\n{tutorial.script(language)}"))
     say(f"{language}: lease held after {held:.1f} s, library after {installed:.1f} s, tutorial after {boot_time() - began:.1f} s")
     assert held <= 60
 
 
 def test_fixture_of_python_says_how_to_install_the_server_and_then_finds_it(workstation):
-    workstation.shell(block(PAGE, "leasehold-client"))
+    workstation.shell(example("install-python"))
     test = "deactivate; .venv/bin/python -c 'import leasehold.testing; leasehold.testing.Server().close()'"
     workstation.shell(re.search("`(pip .*)`", workstation.shell(f"{test} 2>&1 || true"))[1])
     workstation.shell(test)
@@ -128,7 +128,7 @@ def test_fixture_of_python_says_how_to_install_the_server_and_then_finds_it(work
 
 def test_container_is_reachable_at_published_ports_and_under_its_name(stage, registries):
     """runc and socat do what `docker run` would."""
-    flags, image, arguments = re.split(f"({IMAGE}:\\S+)", block(PAGE, "docker run"))
+    flags, image, arguments = re.split(f"({IMAGE}:\\S+)", example("install-docker"))
     lan, archive = network.LAN(), f"{stage.directory}/image.tar"
     server, neighbor = lan.add(), lan.add()
     registries.run("skopeo", "copy", f"docker://{image}", f"oci-archive:{archive}")

@@ -68,7 +68,7 @@ def test_examples_set_the_umask_before_they_pipe_or_redirect_a_secret():
     examples = [
         (page.name, text[: found.start()])
         for page in (TOP / "Tools/manual").rglob("*.md")
-        for text in re.findall(r"(?s)```sh\n.*?```|`[^`\n]+`", page.read_text())
+        for text in re.findall(r"(?s)```sh\b.*?```|`[^`\n]+`", page.read_text())
         if (found := passes_secret.search(text))
     ]
     assert examples and [name for name, start in examples if "umask 077" not in start] == []

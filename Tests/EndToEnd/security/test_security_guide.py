@@ -13,13 +13,11 @@ from harness.certificates import AUTHORITY, issue, refusal_of_proxy
 from harness.cluster import Cluster
 from harness.command_line import CommandLine, Dev
 from harness.declared import DeclaredCluster
-from harness.deployment import block
+from harness.examples import example
 from harness.ports import free_base
 from harness.secure_cluster import SecureCluster
 from harness.timing import wait_for
 from harness.tls import create, log_lines, reload_files
-
-PAGE = "deploy/security.md"
 
 
 @pytest.fixture(autouse=True)
@@ -38,7 +36,7 @@ def shell(stage, script, **variables):
 
 def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_credential(stage):
     """A folder stands for each machine."""
-    certify, copy, serve, init = (line.split("#")[0].strip() for line in block(PAGE, "cert create").splitlines())
+    certify, copy, serve, init = (line.split("#")[0].strip() for line in example("tls-setup").splitlines())
     cluster = DeclaredCluster(stage, machines=3)
     hosts = {f"{letter}.example": node.host for letter, node in zip("abc", cluster.declared)}
     shell(stage, certify.replace(",".join(hosts), ",".join(hosts.values())))
@@ -53,8 +51,8 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_credential(stag
         node.start(tls=machine + found[1])
     shell(stage, init.replace(",".join(hosts), cluster.endpoints))
     cluster.ready()
-    script = block(PAGE, "export LEASEHOLD_TLS") + block(PAGE, "rule set")
-    script += block(PAGE, "credential create") + block(PAGE, "--credential-file")
+    script = example("tls-admin") + example("rule-set")
+    script += example("credential-create") + example("credential-use")
     shell(stage, script, LEASEHOLD_ENDPOINTS=cluster.endpoints)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=f"{stage.directory}/certs/client-worker")
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]
@@ -67,15 +65,15 @@ def test_guide_grants_rights_and_blocks_a_client(stage):
     cluster.start()
     variables = {"LEASEHOLD_ENDPOINTS": cluster.endpoints, "LEASEHOLD_TLS": cluster.identity}
     worker, web, tenant = (cluster.line(cluster.client_identity(name)) for name in ("worker", "web-1", "tenant"))
-    shell(stage, block(PAGE, "hold jobs/\n"), **variables)
+    shell(stage, example("rule-add"), **variables)
     worker.table("acquire", "jobs/a")
 
-    set_rules(stage, cluster.admin, block(PAGE, "client/web-*") + "client/tenant read\n")
+    set_rules(stage, cluster.admin, example("rules-file") + "client/tenant read\n")
     web.table("get", "services/a")
     web.failure(77, "denied", "acquire", "services/a")
 
     tenant.table("get", "a")
-    shell(stage, block(PAGE, "rule block"), **variables)
+    shell(stage, example("rule-block"), **variables)
     assert tenant.run("get", "a")[0] == 77
 
 
@@ -83,11 +81,9 @@ def test_guide_creates_certificates_with_openssl(stage):
     create(stage, "certs")
     root = issue(stage, "company", None, AUTHORITY)
     shell(stage, f"cp {root}/tls.crt root.crt; cp {root}/tls.key root.key")
-    shell(stage, block(PAGE, "openssl req").replace("10.0.0.1", "127.0.0.1"))
+    shell(stage, example("company-ca").replace("10.0.0.1", "127.0.0.1"))
     # OpenSSL 3 adds key identifiers unasked, so only the text shows that OpenSSL 4 would add them.
-    assert block(PAGE, "openssl req").count("authorityKeyIdentifier=") == 2 and "subjectKeyIdentifier=" in block(
-        PAGE, "openssl req"
-    )
+    assert example("company-ca").count("authorityKeyIdentifier=") == 2 and "subjectKeyIdentifier=" in example("company-ca")
     shell(stage, "openssl verify -x509_strict -partial_chain -CAfile ca.crt node-127.0.0.1/tls.crt client-worker/tls.crt")
     cluster = Cluster(stage, "own", nodes=1, identity=f"{stage.directory}/admin-ana", tls=f"{stage.directory}/node-{{host}}")
     cluster.start()
@@ -95,7 +91,7 @@ def test_guide_creates_certificates_with_openssl(stage):
 
 
 def test_guide_creates_certificates_for_names(stage):
-    shell(stage, block(PAGE, "cert node certs d.example"))
+    shell(stage, example("cert-per-name"))
     assert all(os.path.exists(f"{stage.directory}/certs/node-{name}.example/tls.key") for name in "abcd"), "a folder is missing"
 
 
@@ -105,11 +101,11 @@ def test_guide_revokes_the_certificate_for_any_node(stage):
     def run(script):
         assert "kind: Secret" in shell(stage, script.replace("| kubectl apply -f -", "")), f"output of {script}"
 
-    run(block(PAGE, "--nodes any"))
+    run(example("cert-shared"))
     certs = f"{stage.directory}/certs"
     node = Cluster(stage, "any", nodes=1, identity=f"{certs}/admin-ana", tls=f"{certs}/node-any").start()
     kept = shutil.copytree(f"{certs}/node-any", f"{stage.directory}/kept")
-    _, *lines = block(PAGE, "drop-old-ca").splitlines()
+    _, *lines = example("cert-shared-replace-ca").splitlines()
     for step in range(0, len(lines), 2):
         assert refusal_of_proxy(node, kept) is None, f"refusal of the old certificate before {lines[step]}"
         known = len(log_lines(node, "certificate_loaded"))

@@ -19,6 +19,8 @@ API_PAGE, API_URL = TOP / "Sources/Leasehold/Leasehold.docc/Leasehold.md", "api.
 API_REDIRECT = '<!doctype html><title>API reference</title><meta http-equiv="refresh" content="0; url=api/documentation/leasehold/">'
 #: Code, which stays as it is, or the path of a relative link.
 CODE_OR_LINK = re.compile(r"```.*?```|``[^`]+``|`[^`]*`|\]\((?![a-z]+:)(?P<path>[^)#\s]+)", re.DOTALL)
+#: The ID by which tests find an example. A repository host ignores it, but Python-Markdown would not see a block of code.
+EXAMPLE_ID = re.compile(r"^( *```\w+) id=\S+$", re.MULTILINE)
 TABS = re.compile(r"^<!-- tabs -->\n(.*?)^<!-- /tabs -->$", re.DOTALL | re.MULTILINE)
 
 #: The file in the repository for each page of the site.
@@ -93,6 +95,7 @@ def on_page_markdown(markdown, page, **_):
         target = site_path((origin.parent / match["path"]).resolve())
         return "](" + os.path.relpath(target, os.path.dirname(page.file.src_uri) or ".")
 
+    markdown = EXAMPLE_ID.sub(r"\1", markdown)
     markdown = TABS.sub(make_tabs, indent_lists(CODE_OR_LINK.sub(relink, markdown)))
     if re.search(r"^ *<!-- /?tabs -->", markdown, re.MULTILINE):
         raise PluginError(f"{origin.relative_to(TOP)} has a group of tabs without a beginning or an end")

@@ -13,7 +13,7 @@ from harness.paths import TOP
 from harness.prometheus import FILES, start_prometheus
 from harness.timing import wait_for
 
-PAGE = TOP / "Tools/manual/operate/metrics.md"
+PAGE = TOP / "Tools/manual/operate/monitoring.md"
 
 
 def promtool(*words, text=""):

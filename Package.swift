@@ -146,7 +146,7 @@ let impure: [Target] = [
         ], swiftSettings: strict + quickDebugBuild, linkerSettings: withoutOrigin),
     .executableTarget(
         name: "leasehold-examples", dependencies: ["Leasehold"], path: "Tools/examples",
-        exclude: ["worker", "server", "java"], swiftSettings: relaxed),
+        exclude: ["worker", "server", "java", "recipes"], swiftSettings: relaxed),
     .executableTarget(
         name: "leasehold-worker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: relaxed),
     .executableTarget(

@@ -1,4 +1,4 @@
-"""The commands that the page "Protect a cluster" and `dev --tls` print."""
+"""The commands that the page "Secure a cluster" and `dev --tls` print."""
 
 import os
 import re

@@ -89,7 +89,7 @@ def test_each_missing_step_prevents_a_release(checkout):
         (WORKFLOW, "@[0-9a-f]{40}", "@main", "no hash for actions/checkout@main"),
         (WORKFLOW, "@sha256:a+", "", "no hash for swift:"),
         ("Tools/clients/go/doc.go", 'Version = "', 'Version = "9', "doc.go: write the program's version"),
-        ("Tools/manual/deploy/verifying.md", "version=", "version=9", "write the program's version"),
+        ("Tools/manual/deploy/containers.md", "version=", "version=9", "write the program's version"),
         ("Tools/manual/changelog.md", "2000-01-01", "not released yet", "YYYY-MM-DD"),
         ("Tools/clients/go/README.md", "^", "Nothing is published yet.", "go/README.md:1: `Nothing is published`"),
         ("Tools/clients/go/README.md", "^", "[a](gone.md)", "links to gone.md, which does not exist"),

@@ -6,7 +6,6 @@ struct TrapTests {
     struct Row: Equatable {
         var number: Int
         var trap: String
-        var isDue: Bool
         var tests: [String]
     }
 
@@ -15,11 +14,10 @@ struct TrapTests {
         try text.components(separatedBy: "\n").filter { $0.hasPrefix("|") }.dropFirst(2).map { line in
             let fields = line.split(separator: "|", omittingEmptySubsequences: false)
                 .map { $0.trimmingCharacters(in: .whitespaces) }
-            try #require(fields.count == 6, "\(line)")
+            try #require(fields.count == 5, "\(line)")
             let number = try #require(Int(fields[1]), "\(line)")
-            try #require(["yes", "later"].contains(fields[3]), "\(line)")
-            let tests = fields[4].split(whereSeparator: { ", `".contains($0) }).map(String.init)
-            return Row(number: number, trap: fields[2], isDue: fields[3] == "yes", tests: tests)
+            let tests = fields[3].split(whereSeparator: { ", `".contains($0) }).map(String.init)
+            return Row(number: number, trap: fields[2], tests: tests)
         }
     }
 
@@ -43,10 +41,10 @@ struct TrapTests {
         #expect(rows.allSatisfy { !$0.trap.isEmpty })
     }
 
-    @Test func dueTrapsHaveTests() throws {
+    @Test func allTrapsHaveTests() throws {
         let existing = try Self.trapTests()
         for row in try Self.rows(in: Repository.text("Tests/Traps.md")) {
-            #expect(!row.isDue || !row.tests.isEmpty, "trap \(row.number) is due and has no test")
+            #expect(!row.tests.isEmpty, "trap \(row.number) has no test")
             let number = String(format: "%02d", row.number)
             for test in row.tests {
                 let isNamedAfterTrap = test.hasPrefix("trap\(number)_") || test.hasPrefix("testTrap\(number)_")
@@ -58,22 +56,20 @@ struct TrapTests {
 
     @Test func trapTestsAreListed() throws {
         let listed = Set(try Self.rows(in: Repository.text("Tests/Traps.md")).flatMap(\.tests))
-        // There is nothing to compare before the first test is listed.
-        guard !listed.isEmpty else { return }
         #expect(try Self.trapTests().subtracting(listed).sorted() == [])
     }
 
     @Test func rowsAreParsed() throws {
         let text = """
-            | # | Trap | Due | Tests |
-            |---|---|---|---|
-            | 3 | early | yes | `trap03_a`, `trap03_b` |
-            | 4 | late | later | |
+            | # | Trap | Tests |
+            |---|---|---|
+            | 3 | early | `trap03_a`, `trap03_b` |
+            | 4 | late | |
             """
         #expect(
             try Self.rows(in: text) == [
-                Row(number: 3, trap: "early", isDue: true, tests: ["trap03_a", "trap03_b"]),
-                Row(number: 4, trap: "late", isDue: false, tests: []),
+                Row(number: 3, trap: "early", tests: ["trap03_a", "trap03_b"]),
+                Row(number: 4, trap: "late", tests: []),
             ])
     }
 }

@@ -52,7 +52,7 @@ final class ClockDriftTests: XCTestCase {
         }
     }
 
-    /// Seed 13001652 found a leader that chose a flapping voter each time that it was elected again.
+    /// Otherwise the leader could hand over to the same flapping voter each time that it is elected again.
     func testLeaderWithWrongDateAvoidsAVoterThatWasJustCutOff() throws {
         try skipUnlessOptimized()
         forEachCase([1, 2]) { offset in

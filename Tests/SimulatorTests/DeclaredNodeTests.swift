@@ -45,7 +45,7 @@ final class DeclaredNodeTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
-    /// Seed 13001789 expected the node to refuse a start, although it no longer uses the damaged file.
+    /// The node no longer uses the damaged file, so the checks must not expect it to refuse a start.
     func testEmptyNodeLeavesItsDamagedJournalBehindWhenItJoins() {
         let world = running()
         let node = world.nodes[2]

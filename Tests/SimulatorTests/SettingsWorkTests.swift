@@ -69,7 +69,7 @@ final class SettingsWorkTests: XCTestCase {
         XCTFail("no run has reached the limit")
     }
 
-    /// Regression: all requests of ten seconds had forbidden TTLs, and the simulator reported a stalled cluster.
+    /// A cluster is not stalled if all requests of ten seconds are refused because of their TTLs.
     func testProgressIgnoresForbiddenTTLs() throws {
         try skipUnlessOptimized()
         var plan = Plan(profile: .quiet, seed: 1)

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 internal import LeaseholdWire
 
-/// Asks the endpoints for their cluster before the client's first acquire (rule 21 in the manual's "Write a client").
+/// Asks the endpoints for their cluster before the client's first acquire (rule 21 in conformance/RULES.md).
 ///
 /// Suppose that the address of a dead node has gone to a staging cluster. A client that reaches that address first would get a
 /// lease that is held in production. So the survey passes only if no other cluster shows a leader, and one of these holds:

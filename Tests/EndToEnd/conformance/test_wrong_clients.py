@@ -8,7 +8,7 @@ from harness.paths import TOP
 
 
 def test_every_rule_has_a_wrong_client():
-    page = (TOP / "Tools/manual/clients/write-a-client.md").read_text()
+    page = (TOP / "Tests/EndToEnd/conformance/RULES.md").read_text()
     rules = {f"rule{int(number):02}" for number in re.findall(r"(?m)^### (\d+)\. ", page)}
     assert {client.name.partition("_")[0] for client in WRONG_CLIENTS} == rules
 

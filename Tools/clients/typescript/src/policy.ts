@@ -1,4 +1,4 @@
-// What an error means, and when to try again. The rules are those of the manual's page "Write a client".
+// What an error means, and when to try again. The rules are in Tests/EndToEnd/conformance/RULES.md.
 
 import { inspect } from "node:util";
 import type { ErrorCode, LossReason } from "./codes.js";

@@ -47,7 +47,7 @@ final class ErrorTableTests: XCTestCase {
     }
 
     func testEveryStatusExistsAndIsDescribed() throws {
-        let (exitCodes, openAPI) = (try read("Tools/manual/reference/exit-codes.md"), APIRoute.description.text)
+        let (exitCodes, openAPI) = (try read("Tools/manual/reference/error-codes.md"), APIRoute.description.text)
         for code in ErrorCode.allCases {
             assertContains(exitCodes, "\n| \(code.exitStatus) |", "\(code)")
             guard let status = code.traits.httpStatus else { continue }

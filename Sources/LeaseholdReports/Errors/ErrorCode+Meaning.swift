@@ -8,36 +8,29 @@ extension ErrorCode {
         case .alreadyDone: "This run of a [scheduled job](../use/scheduled-jobs.md) has already succeeded. Skip it"
         case .attemptsExhausted:
             """
-            This run of a [scheduled job](../use/scheduled-jobs.md) has used all its attempts. Remove the cause, and \
-            start the job without a limit of attempts
+            This run of a [scheduled job](../use/scheduled-jobs.md) has used all its attempts. Fix the cause, and \
+            start the job without an attempt limit
             """
-        case .backupInterrupted: "The node replaced its snapshot during the download. Save again"
+        case .backupInterrupted: "The node replaced its snapshot during the download. Save the backup again"
         case .budgetExceeded: "Too few members of the service are up. Try again later, or use `--wait`"
         case .cancelled: "The caller has cancelled the call"
         case .capacityMismatch: "Members of a service and other claims cannot use the same name. Use another name"
         case .certificateInvalid:
-            """
-            A certificate folder, or a file with a credential, cannot be used. The message names the file and what \
-            is wrong
-            """
+            "A certificate directory or a credential file cannot be used. The message names the file and the problem"
         case .claimUnknown: "There is no such claim, or it belongs to another identity"
-        case .clientLimitReached:
-            """
-            The client has reached `maxConcurrentRequests` or `maxLeases`, and the call has waited for its whole \
-            timeout
-            """
+        case .clientLimitReached: "The client stayed at `maxConcurrentRequests` or `maxLeases` until the call timed out"
         case .clusterRolledBack:
             """
-            The cluster has granted this client a token that is not above an earlier one, so the cluster has lost \
-            writes. The client accepts no lease from this cluster until an operator has used `leasehold backup \
-            restore`. See [Back up and restore](../operate/backup-and-restore.md#two-histories)
+            The cluster has lost writes: it granted this client a token that is not higher than an earlier one. The \
+            client accepts no lease from this cluster until an operator runs `leasehold backup restore`. See [Back up \
+            and restore](../operate/backup-and-restore.md#two-histories)
             """
-        case .commandNotFound: "`run`: there is no such file, or none on the `PATH`"
+        case .commandNotFound: "`run`: the command does not exist, or is not on the `PATH`"
         case .commandNotRunnable: "`run`: the file exists, but cannot be executed"
         case .corrupt:
             """
-            A journal file, a snapshot or a backup is damaged. For a node: keep the directory, and replace the node. \
-            Otherwise use another backup
+            A journal file, a snapshot or a backup is damaged. If it is a node's data, keep the directory and replace \
+            the node. If it is a backup, use another one
             """
         case .deadlock:
             """
@@ -46,20 +39,19 @@ extension ErrorCode {
             """
         case .denied:
             """
-            No rule allows the request, the request needs an administrator, or a web page of another origin has sent \
-            it. The message says who lacks which right, what that identity may read, and the command that gives the \
-            right
+            No rule allows the request, it needs an administrator, or a web page of another origin sent it. The \
+            message names the missing permission and the command that grants it
             """
         case .directoryReplaced:
             """
             The data directory was deleted, moved or replaced while the node used it. Make sure that only one process \
             uses the directory
             """
-        case .diskLow: "The disks of a majority are full or nearly full. Make room on them"
+        case .diskLow: "The disks of a majority of the nodes are full or nearly full. Free some space"
         case .forceRequired:
             """
-            The change would leave no majority of nodes, or the new rules take leases from live holders. Start the \
-            missing nodes, add rules for the holders, or use `--force`. A `revoke` by prefix or identity always needs \
+            The change would leave no quorum, or the new rules would take leases from live holders. Start the missing \
+            nodes, add rules for the holders, or use `--force`. A `revoke` by prefix or identity always needs \
             `--force`
             """
         case .held:
@@ -72,54 +64,49 @@ extension ErrorCode {
             The server does not know the host name in the HTTP request. Use an IP address, or start the server with \
             `--http-host NAME`
             """
-        case .inProgress:
-            """
-            Other work must finish first: a change of the nodes, a learner that is catching up, or a snapshot. Try \
-            again later
-            """
+        case .inProgress: "A membership change, a learner's catch-up or a snapshot must finish first. Try again later"
         case .inUse: "Another process uses the address or the data directory, often the same node started twice"
-        case .internal: "An error in the program. The request may have taken effect. Keep the log, and report it"
+        case .internal: "Leasehold has hit a bug. The request may have taken effect. Keep the log, and report the bug"
         case .ioError:
             """
-            A file cannot be read or written, or another system call has failed. For a node: start it again, and \
-            replace the disk if it fails again
+            A file cannot be read or written, or another system call has failed. If a node reports this, restart it, \
+            and replace the disk if the error recurs
             """
         case .keyReused: "The `Idempotency-Key` or the request ID was used for another request"
         case .lost:
             """
-            The claim has ended, or the client could not renew it in time. Stop the work, and acquire the lease \
-            again. For `run`: the command was stopped
+            The claim has ended, or the client could not renew it in time. Stop the work, and acquire the lease again. \
+            `run` has terminated its command
             """
         case .malformed: "The request is not valid HTTP, or a node cannot decode it. Use matching versions"
         case .maxHoldExceeded:
             """
-            `run`: the command was ended after `--max-hold`, or its processes outlasted it by one period \
-            of the job. Find out why it took so long
+            `run`: the command was terminated after `--max-hold`, or its background processes outlasted it by one \
+            period of the job. Find out why it took so long
             """
-        case .moved:
-            "Go and TypeScript: the work of a partition is stopped, because the partition goes to another worker"
+        case .moved: "Go and TypeScript: a rebalance has moved the partition to another worker"
         case .nameInvalid:
             """
-            A lease name and the label of a holder have 1 to 255 bytes of UTF-8 without control characters. Only \
-            clients of Kubernetes and Consul acquire names under `k8s/` and `consul/`
+            A lease name or holder label must have 1 to 255 bytes of UTF-8 without control characters. Names under \
+            `k8s/` and `consul/` are reserved for Kubernetes and Consul clients
             """
         case .noQuorum:
-            "A node has had no leader for longer than an election takes. Start or connect the unreachable nodes"
+            "A node has had no leader for longer than an election takes. Start or reconnect the unreachable nodes"
         case .notFound: "There is no such record, job, node, credential, group or path, or the lease has no holder"
         case .notReady:
             """
-            The node runs, but knows no leader, is behind or is stopping. Wait, or read its log. With a new \
-            credential: try again. For `init`: the message names the condition
+            The node is running, but has no leader, is catching up or is shutting down. Wait, or read its log. With a \
+            credential that was just created, try again. For `init`, the message names the condition
             """
         case .notSupported:
             """
-            A node runs an older version, or a newer version wrote the data. Upgrade the older program. To raise the \
+            A node runs an older version, or a newer version wrote the data. Upgrade the older binary. To raise the \
             level, all nodes must also be connected
             """
         case .outcomeUnknown:
             """
-            An attempt got no answer, or a node has not taken over leadership in time. The request may have taken \
-            effect, or may still take effect. Check with the command that the message names
+            An attempt got no response, or a leadership transfer did not finish in time. The request may have taken \
+            effect, or may still do so. Check with the command that the message names
             """
         case .overloaded:
             """
@@ -139,8 +126,8 @@ extension ErrorCode {
             """
         case .paused:
             """
-            An operator has [paused](../operate/managing-leases.md#pause-for-maintenance) the lease, and the call has not \
-            waited until the end. Try again later
+            An operator has [paused](../operate/managing-leases.md#pause-for-maintenance) the lease, and the pause \
+            outlasted the call's wait. Try again later
             """
         case .quarantined:
             """
@@ -148,16 +135,16 @@ extension ErrorCode {
             restore](../operate/backup-and-restore.md)
             """
         case .quotaExceeded: "The quota of a prefix is used up. End some claims, delete records, or raise the quota"
-        case .requestExpired: "The request is older than the cluster remembers. Make a new one"
-        case .requestTimeout: "The request was not complete after 30 s"
+        case .requestExpired: "The request is so old that the cluster no longer remembers it. Send a new request"
+        case .requestTimeout: "The server did not receive the complete request within 30 s"
         case .staleToken: "`check`: the token belongs to no current holder. Refuse the request that carries it"
         case .stateFull:
             """
-            The [state](limits.md#the-size-of-the-state), this identity's half of it, or the share of jobs is full. \
-            Remove what the message names, or raise `state-bytes`
+            The cluster's [state](limits.md#the-size-of-the-state) is full, or this identity or the jobs have used up \
+            their share of it. Remove what the message names, or raise `state-bytes`
             """
-        case .stopped: "The client was stopped"
-        case .tlsNotEnabled: "The node does not use TLS. Leave out `--tls`, or start the node with it"
+        case .stopped: "The client was closed"
+        case .tlsNotEnabled: "The node does not use TLS. Omit `--tls`, or start the node with it"
         case .tlsRequired:
             """
             The node accepts only TLS, or a credential would be sent unencrypted: use `--tls DIR` or `https://`. \
@@ -171,14 +158,14 @@ extension ErrorCode {
             """
         case .transferRefused:
             """
-            The target of the transfer does not wait for the lease, the lease would have more holders than the \
-            target's capacity allows, or an earlier waiter has a smaller capacity. Release the lease instead
+            The target is not waiting for the lease, the lease would have more holders than the target's capacity \
+            allows, or an earlier waiter has a smaller capacity. Release the lease instead
             """
-        case .ttlOutOfRange: "Use a TTL that the cluster allows. The message names the range"
+        case .ttlOutOfRange: "The TTL is outside the cluster's limits, which the message names"
         case .unauthenticated:
             """
-            The cluster refuses your identity. The message has the reason, such as an expired certificate, an \
-            unknown or expired credential, or a block
+            Authentication has failed. The message has the reason, such as an expired certificate, an unknown or \
+            expired credential, or a blocked identity
             """
         case .unhealthy:
             """
@@ -186,28 +173,30 @@ extension ErrorCode {
             found any [problem](../operate/monitoring.md#problems). Each problem names the next step
             """
         case .unreachable:
-            "No leader was reached. The message has the most telling failure. `leasehold status` shows which nodes answer"
+            """
+            The client reached no leader. The message has the most informative failure, such as a refused connection \
+            or `too_many_connections`. `leasehold status` shows which nodes respond
+            """
         case .unrecognized:
             """
-            A newer node has sent an error that this program does not know. The error keeps the class that the node \
-            has sent. Upgrade this program
+            A newer node has sent an error that this client does not know. The error keeps the class that the node \
+            sent. Upgrade the client
             """
         case .untrustedNode:
             """
-            The certificate of the node was signed by another CA, belongs to another node, or has expired. Check \
-            `--endpoints` and `--tls`. If the certificate has expired, check this machine's clock, or run `leasehold \
-            cert renew`
+            The node's certificate was signed by another CA, belongs to another node, or has expired. Check \
+            `--endpoints` and `--tls`. If it has expired, check this machine's clock, or run `leasehold cert renew`
             """
         case .usage:
             """
             The command line, a parameter or a setting is wrong, or a change does not fit the current nodes. The \
             message says where. A wrong HTTP method gets the status 405
             """
-        case .versionMismatch: "The record or the rules have another version. Read them again"
+        case .versionMismatch: "The record or the rules have changed since you read them. Read them again"
         case .versionRequired:
             """
-            A write of a record needs the claim of its holder or a version, and both if the lease is shared: \
-            [Records](../use/records.md). Over HTTP, send `If-Match` or `If-None-Match`
+            A write to a [record](../use/records.md) needs the holder's claim or a version, and both if the lease is \
+            shared. Over HTTP, send `If-Match` or `If-None-Match`
             """
         case .wrongCluster:
             """

@@ -145,7 +145,7 @@ def error_codes(_):
 def exit_statuses(_):
     """The manual also has those that belong to no error code."""
     yield from (str(error["exit_status"]) for error in error_table() if error["exit_status"])
-    yield from re.findall(r"^\| (\d+) \|", (TOP / "Tools/manual/reference/exit-codes.md").read_text(), re.MULTILINE)
+    yield from re.findall(r"^\| (\d+) \|", (TOP / "Tools/manual/reference/error-codes.md").read_text(), re.MULTILINE)
 
 
 def get(cluster, path):

@@ -1,8 +1,8 @@
-"""The rows of the part `calls`, and their table in the manual's page on performance."""
+"""The rows of the part `calls`, and their table."""
 
 import dataclasses
 import statistics
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 import report
 
@@ -79,8 +79,8 @@ def cells(rounds: Rounds) -> list[str]:
     return [own, f"{format_time(rounds[best])} {best}", ratio]
 
 
-def table(measurements: Iterable[dict]) -> str:
-    """Returns the rows that have figures, as Markdown."""
+def table(measurements: Iterable[dict], includes: Callable[[str], bool] = lambda label: True) -> str:
+    """Returns the rows that have figures, as Markdown. `includes` selects them by their label."""
     figures: dict[str, Rounds] = {}
     known: dict[Row, None] = {}
     for measurement in measurements:
@@ -91,7 +91,7 @@ def table(measurements: Iterable[dict]) -> str:
         section = []
         for row in known:
             plain, secure = (figures.get(row.key(language, has_tls), {}) for has_tls in (False, True))
-            if plain or secure:
+            if (plain or secure) and includes(row.label):
                 section.append(f"| {' | '.join([row.label, *cells(plain), *cells(secure)])} |")
         if section:
             lines += [f"| **{language}** |" + " |" * 6, *section]

@@ -7,7 +7,7 @@ which is the leader. If LEASEHOLD_TLS is set, it is the certificate folder. A dr
     measure SECONDS             Lets all callers repeat their call for that long, and at least once. Prints the elapsed
                                 seconds divided by the number of calls.
 
-`call_report.rows` lists the calls, and the manual's page on performance says what they do. After an error, a driver exits.
+`call_report.rows` lists the calls, and README.md says what they do. After an error, a driver exits.
 """
 
 import argparse

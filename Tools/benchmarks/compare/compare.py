@@ -82,7 +82,7 @@ def parse_arguments():
     if arguments.before_checkout and not arguments.before:
         parser.error("--before-checkout needs --before")
     if not calls.count_rows(arguments):
-        parser.error("--calls matches no row; a name is LANGUAGE: ROW, as in Tools/manual/reference/performance.md")
+        parser.error("--calls matches no row; a name is LANGUAGE: ROW, as in Tools/benchmarks/compare/RESULTS.md")
     if "throughput" not in arguments.parts:
         arguments.systems &= {"etcd", "zookeeper"}
     return arguments

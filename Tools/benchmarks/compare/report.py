@@ -64,7 +64,11 @@ def findings(rows):
         faster = [row["name"] for row in rows if row["kind"] in (REPLICATED, SINGLE) and ratio(rows[0], row, workload) < 1]
         verdict = f"Leasehold is slower than {' and '.join(faster)}" if faster else "no other system is faster than Leasehold"
         https = format_ratio(ratio(by_name["Leasehold (HTTPS)"], by_name["Leasehold (TLS)"], workload))
-        yield f"- {title}: {verdict}. Its rate over HTTPS is {https} times that of the native protocol with TLS."
+        tls = format_ratio(ratio(by_name["Leasehold (TLS)"], by_name["Leasehold"], workload))
+        yield (
+            f"- {title}: {verdict}. With TLS, its native protocol reaches {tls} times the rate without TLS. "
+            f"HTTPS reaches {https} times the rate of the native protocol with TLS."
+        )
     for row in rows:
         if row["kind"] == BEFORE:
             present = by_name[row["name"].replace("Before", "Leasehold")]
@@ -77,7 +81,7 @@ def summary(measurement):
     rows = measurement["figures"]["rows"]
     legend = (
         "*Ratio* is the rate in the first row divided by the rate in this row: above 1, Leasehold is faster. *Servers* is the "
-        "processor time of all server processes for one acquire or pair, and *Load* is that of the load generator."
+        "CPU time of all server processes for one acquire or pair, and *Load* is that of the load generator."
     )
     items = "\n".join(textwrap.fill(item, 140, subsequent_indent="  ") for item in findings(rows))
     return "\n\n".join([table(rows), textwrap.fill(legend, 140), items])

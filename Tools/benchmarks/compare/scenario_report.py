@@ -45,7 +45,7 @@ ROWS = {
         ("hand_over", "Each holds for 50 ms", format_time),
         ("hand_over_busy", "Each releases at once", format_time),
     ],
-    "From a holder's kill to the next holder": [
+    "From a holder's crash to the next holder": [
         ("holder_library", "Library", format_time),
         ("holder_command", "Command line", format_time),
     ],
@@ -79,7 +79,7 @@ ROWS = {
     ],
     "Idle, with one lease held": [("idle_syncs", "Syncs a second on each node", format_count)],
     "1,000 holders with TLS": [
-        ("fleet_lease", "Processor time for a lease, each second", format_time),
+        ("fleet_lease", "CPU time per lease and second", format_time),
         ("fleet_start", "All start at once, until all hold", format_time),
     ],
     "A Kubernetes renewal during another tenant's flood": [
@@ -102,10 +102,10 @@ ROWS = {
 Row = collections.namedtuple("Row", "label show rounds lost", defaults=[{}])
 
 
-def scenario_sections(measurements):
-    """Returns the measured rows by heading."""
+def scenario_sections(measurements, scenarios):
+    """Returns the measured rows by heading. `scenarios` is `ROWS` or a part of it."""
     sections = {}
-    for heading, rows in ROWS.items():
+    for heading, rows in scenarios.items():
         for key, label, show in rows:
             for measurement in measurements:
                 if rounds := measurement["figures"].get(key):

@@ -2,7 +2,7 @@ import Foundation
 import LeaseholdSystem
 import Testing
 
-/// Runs the Swift library through seeded faults. `Tools/manual/testing.md` says what a seed repeats.
+/// Runs the Swift library through seeded faults. `Tests/LongChecks.md` says what a seed repeats.
 ///
 /// The runs depend on the scheduling of tasks, so only the nightly step `swift-library-faults` enables the search.
 struct FaultSearchTests {

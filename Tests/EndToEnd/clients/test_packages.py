@@ -1,5 +1,7 @@
-"""Packs the client libraries, installs each from its file as its README says, and runs a program that gets a lease."""
+"""Installs each client library as documented, from its package, a checkout or a git URL, and runs a program that gets a lease."""
 
+import json
+import re
 import shutil
 
 import pytest
@@ -13,6 +15,7 @@ from harness.paths import TOP
 #: The first build of Go also compiles the standard library.
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
 
+REPOSITORY = "https://leasehold.invalid/leasehold"
 GO_MODULE = "leasehold.invalid/leasehold"
 #: Each program saves its token in the record of its lease. Only a holder can do that.
 PYTHON_PROGRAM = """
@@ -78,8 +81,33 @@ def files(tmp_path_factory):
     return folder
 
 
+@pytest.fixture(scope="module")
+def checkout(tmp_path_factory):
+    """A repository outside this one, whose branch `main` has the current files."""
+    folder = tmp_path_factory.mktemp("checkout") / "leasehold"
+    git = ["git", "-c", "user.name=Test", "-c", "user.email=test@example.com", "-C", folder]
+    succeed(["git", "init", "--initial-branch", "main", folder])
+    for arguments in (["--work-tree", TOP, "add", "--all"], ["commit", "--message", "first"], ["reset", "--hard"]):
+        succeed([*git, *arguments])
+    return folder
+
+
+def located(text, checkout):
+    return text.replace("/path/to/leasehold", str(checkout))
+
+
+def serving(checkout, *urls):
+    """The variables with which git reads these URLs from the checkout, and refuses to use the network."""
+    settings = [("protocol.allow", "never"), ("protocol.file.allow", "always")]
+    settings += [(f"url.{checkout.as_uri()}.insteadOf", url) for url in urls]
+    variables = {"GIT_CONFIG_COUNT": str(len(settings))}
+    for index, (key, value) in enumerate(settings):
+        variables |= {f"GIT_CONFIG_KEY_{index}": key, f"GIT_CONFIG_VALUE_{index}": value}
+    return variables
+
+
 class Project:
-    """An empty project of a user. Its tools can reach neither a registry nor the sources of the libraries."""
+    """An empty project of a user. By default, its tools can reach neither a registry nor the sources of the libraries."""
 
     def __init__(self, folder, cluster):
         self.folder = folder / "worker"
@@ -133,11 +161,47 @@ def test_go_uses_the_unpacked_archive(project, files, line):
     assert project.run("go", "test", f"{GO_MODULE}/leaseholdtest").startswith("ok")
 
 
-def test_go_uses_the_folder_of_the_repository(project, line):
-    commands = example("go-install-folder")
-    project.run("sh", "-ec", commands.replace("/path/to/this/folder", f"{TOP}/Tools/clients/go"))
+def test_pip_installs_from_a_checkout(project, checkout, line):
+    project.run("sh", "-ec", located(example("install-python-checkout"), checkout), PIP_NO_INDEX="0")
+    output = project.run(project.folder / ".venv/bin/python", "-c", PYTHON_PROGRAM, "checkout/python")
+    assert_held_and_released(line, "checkout/python", output)
+
+
+def test_pip_installs_from_a_git_url(project, checkout, line):
+    # pip downloads setuptools to build the wheel.
+    project.run("sh", "-ec", example("install-python-git"), PIP_NO_INDEX="0", **serving(checkout, REPOSITORY))
+    output = project.run(project.folder / ".venv/bin/python", "-c", PYTHON_PROGRAM, "git/python")
+    assert_held_and_released(line, "git/python", output)
+
+
+def test_go_uses_a_checkout(project, checkout, line):
+    project.run("sh", "-ec", located(example("install-go-checkout"), checkout))
     (project.folder / "main.go").write_text(GO_PROGRAM)
-    assert_held_and_released(line, "packages/folder", project.run("go", "run", ".", "packages/folder"))
+    assert_held_and_released(line, "checkout/go", project.run("go", "run", ".", "checkout/go"))
+
+
+@pytest.mark.parametrize("url", ["https://github.com/example/leasehold", "https://git.example.com/leasehold.git"])
+def test_go_downloads_from_a_git_url(project, checkout, line, url):
+    """Go asks git directly for these two forms of URL. For any other, it would first send an HTTP request to the host."""
+    commands = example("install-go-git").replace(f"repository={REPOSITORY}\n", f"repository={url}\n")
+    assert url in commands
+    project.run("sh", "-ec", commands, **serving(checkout, url, url.removesuffix(".git")))
+    (project.folder / "main.go").write_text(GO_PROGRAM)
+    assert_held_and_released(line, "git/go", project.run("go", "run", ".", "git/go"))
+
+
+@pytest.mark.parametrize("source", ["checkout", "git"])
+def test_swift_resolves_the_package(project, checkout, source):
+    """This builds nothing. Loading the graph also checks the names of the product and its package."""
+    manifest, location = located(example("install-swift-checkout"), checkout), str(checkout)
+    if source == "git":
+        manifest, location = re.sub(r"dependencies: \[\.package.*\n", example("install-swift-git"), manifest), REPOSITORY
+    (project.folder / "Package.swift").write_text(manifest)
+    (project.folder / "Sources/billing").mkdir(parents=True)
+    (project.folder / "Sources/billing/main.swift").write_text("import Leasehold\n")
+    command = ["swift", "package", "--disable-dependency-cache", "show-dependencies", "--format", "json"]
+    [dependency] = json.loads(project.run(*command, **serving(checkout, REPOSITORY)))["dependencies"]
+    assert dependency["url"] == location
 
 
 def test_npm_installs_the_package_with_its_declarations(project, files, line):

@@ -2,7 +2,6 @@ import Leasehold
 import LeaseholdTesting
 import Testing
 
-/// The test that the README shows.
 @Test func leaseSurvivesAFailover() async throws {
     let cluster = InMemoryCluster()
     let lease = try await cluster.client().acquire("invoices", ttl: .seconds(15))

@@ -86,9 +86,8 @@ def responses(output):
     [
         (example("hummingbird"), "Tools/examples/server/main.swift"),
         (example("readme-worker"), "Tools/examples/worker/main.swift"),
-        (example("readme-failover-test"), "Tests/LeaseholdTestingTests/FaultGuideTests.swift"),
     ],
-    ids=["server", "worker", "failover"],
+    ids=["server", "worker"],
 )
 def test_example_is_part_of_a_tested_file(code, file):
     assert code in (TOP / file).read_text()

@@ -4,7 +4,8 @@ import json
 import os
 import pathlib
 import re
-import sys
+import shlex
+import time
 
 import pytest
 
@@ -12,10 +13,10 @@ from harness import first_session, processes
 from harness.command_line import Dev
 from harness.deployment import session, succeed
 from harness.examples import example
-from harness.paths import PYTHON_CLIENT, TOP
+from harness.paths import TOP
 from harness.timing import avoid_midnight, wait_for
 
-PATH = example("readme-path")
+PATH = session(example("readme-session"))[0].splitlines(keepends=True)[0]
 #: A person reads and types between two commands.
 MINIMUM_TTL_MS = 600_000
 #: All that Debian's cron sets, apart from HOME and the variables of the crontab.
@@ -48,9 +49,16 @@ def test_first_session_survives_the_kill_of_the_holder_and_of_the_leader(dev):
     first_session.play(dev, dev.line)
 
 
-def test_python_example_gets_the_lease(home):
-    (home / "leasehold/example.py").write_text(example("readme-python"))
-    assert re.fullmatch(r"writing with token \d+\n", terminal(home, f"PYTHONPATH={PYTHON_CLIENT} {sys.executable} -B example.py"))
+def test_session_of_the_readme_prints_what_it_shows(home):
+    def shape(text):
+        """A duration can have another unit or several parts, and the width of a column depends on it."""
+        return re.sub(r"(N(ms|s|m) ?)+", "N ", re.sub(r"[\d.]+", "N", text)).split()
+
+    commands, shown = session(example("readme-session"))
+    output = terminal(home, f"set -e\n{commands}")
+    assert shape(output) == shape(shown)
+    first, second = map(int, re.findall(r"token +(\d+)", output))
+    assert first < second
 
 
 def test_curl_lines_acquire_renew_and_release(home):
@@ -130,18 +138,31 @@ def test_build_from_source_puts_the_program_on_the_path():
 
 
 def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
-    *settings, entry = example("readme-crontab").splitlines()
+    *settings, entry = example("job-crontab").splitlines()
     environment = CRON_ENVIRONMENT | {"HOME": str(home)} | dict(setting.split("=", 1) for setting in settings)
     assert "127.0.0.1" not in environment["LEASEHOLD_ENDPOINTS"], "each machine would have a cluster of its own"
     # The cluster of `dev` stands for the three servers.
     environment |= {"LEASEHOLD_ENDPOINTS": "127.0.0.1:7401", "LEASEHOLD_TLS": ""}
     command = entry.split(maxsplit=5)[5].replace("/usr/bin/", "leasehold/.build/debug/")
+    command = command.replace("/usr/local/bin/report", "date >>report.log")
     assert "%" not in command, "cron ends a command at a percent sign"
     avoid_midnight()
     for _ in range(2):
         # cron would send any output as mail.
         assert processes.run(["/bin/sh", "-c", command], 60, env=environment, cwd=home) == (0, "", "")
     assert len((home / "report.log").read_text().splitlines()) == 1, "runs of the command"
+
+
+def test_command_of_the_cronjob_runs_once_for_each_day(home):
+    manifest = example("k8s-cronjob")
+    command = json.loads(re.search(r"command: (\[.*?\])", manifest, re.DOTALL)[1])
+    minute, hour = map(int, re.search(r'schedule: "(\d+) (\d+) ', manifest).groups())
+    assert command[command.index("--at") + 1] == f"{hour:02}:{minute:02}"
+    assert command[command.index("--zone") + 1] == re.search(r"timeZone: (\S+)", manifest)[1]
+    # The job's day must not end between the two runs.
+    command[command.index("--at") + 1] = time.strftime("%H:%M", time.gmtime(time.time() - 3600))
+    run = shlex.join([*command[:-1], "echo", "report"])
+    assert terminal(home, f"{PATH}{run} && {run}") == "report\n"
 
 
 def test_examples_of_several_leases_acquire_in_byte_order_and_release(home):

@@ -127,7 +127,7 @@ jobs:
       - run: tar -xf programs.tar && rm programs.tar
       - run: .ci/run --part ${{ matrix.part }}
 
-  # macOS is supported for development only: see Tools/manual/reference/platforms.md.
+  # macOS is supported for development only: see Tools/manual/reference/stability.md.
   macos:
     runs-on: macos-26
     timeout-minutes: 40

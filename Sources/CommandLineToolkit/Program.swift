@@ -143,11 +143,10 @@ extension Program {
 
     /// The text of `COMMAND --help`.
     package func help(for command: Subcommand) -> String {
-        var text = "Usage: \(usage(of: command))\n\n\(command.summary)\n"
-        if !command.details.isEmpty { text += "\n\(command.details)\n" }
-        text += "\nFlags:\n"
+        var text = "Usage: \(usage(of: command))\n\n\(command.summary)\n\nFlags:\n"
         text += formatColumns(
             flags(of: command).map { ("--\($0.name)" + ($0.placeholder.map { " \($0)" } ?? ""), $0.help) })
+        if !command.details.isEmpty { text += "\n\(command.details)\n" }
         let heading = command.prerequisite.isEmpty ? "Example" : "Example, \(command.prerequisite)"
         return text + "\n\(heading):\n" + indented(command.example)
     }

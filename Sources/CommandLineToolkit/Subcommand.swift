@@ -83,7 +83,7 @@ package struct Subcommand: Sendable {
     package let takesCommandLine: Bool
     /// One sentence.
     package let summary: String
-    /// Further help.
+    /// A few short paragraphs that follow the flags: what a person needs at the terminal, and any warning.
     package let details: String
     /// What the example requires, such as a running cluster.
     package let prerequisite: String

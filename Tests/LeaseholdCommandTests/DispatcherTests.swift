@@ -81,6 +81,13 @@ final class DispatcherTests: XCTestCase {
         XCTAssertEqual(try shown("journal --help")?.contains("leasehold journal inspect DIR"), true)
     }
 
+    func testFlagsComeBetweenTheSummaryAndTheDetails() throws {
+        let command = try XCTUnwrap(Subcommand.all.first { $0.name == "run" })
+        let text = try help("run", "--help")
+        assertContains(text, "\n\n\(command.summary)\n\nFlags:\n  --ttl ")
+        assertContains(text, "also -h\n\n\(command.details)\n\nExample")
+    }
+
     func testVersionIsACommandAndAFlag() {
         let cases: [[String]] = [["version"], ["--version"], ["get", "--version"]]
         forEachCase(cases) { line in

@@ -32,7 +32,8 @@ def convert(name, summary, help_text, release, see_also):
     usage = re.search(r"^Usage: (.*)", help_text, re.MULTILINE)[1]
     page = [f'.TH {name.upper()} 1 {date} "Leasehold {release.version}" "Leasehold Manual"']
     page += [".SH NAME", rf"{escape(name)} \- {escape(summary)}", ".SH SYNOPSIS", escape(usage), ".SH DESCRIPTION"]
-    for block in help_text.strip().split("\n\n"):
+    # The help has its flags first, but a manual page has its whole description before the options.
+    for block in sorted(help_text.strip().split("\n\n"), key=lambda block: block.startswith(("Flags:\n", "Example"))):
         first, *rest = lines = block.splitlines()
         rows = [ROW.fullmatch(line) for line in rest]
         if first.startswith("Usage: "):

@@ -16,8 +16,8 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Create a secret for a client without a certificate.",
         details: """
-            The secret is printed once, and cannot be shown again. Anyone who has it can act as the client, so if standard
-            output is a file that all users can read, that file gets mode 600. Only administrators can create credentials.
+            The secret is printed only once. Keep it private, because anyone who has it can
+            authenticate as the client. Only administrators can create credentials.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -105,10 +105,10 @@ extension Subcommand {
         name: "credential revoke",
         parameters: [.required("ID")],
         flags: Flag.client,
-        summary: "End a credential, and the connections that use it.",
+        summary: "Revoke a credential, and close its connections.",
         details: """
-            Leases that are held through the credential run to their deadlines. The command waits until all nodes refuse
-            the credential, and exits with 76 if some do not confirm that.
+            Leases that are held with the credential last until their deadlines. Exits with
+            76 if a node does not confirm the revocation.
             """,
         prerequisite: "with an ID of leasehold credential list",
         example: "leasehold credential revoke 1042"

@@ -12,27 +12,20 @@ extension Subcommand {
         name: "revoke",
         parameters: [.optional("NAME")],
         flags: [
-            .value("grace", "TIME", "the shortest time that the holder gets to stop (default 0s)"),
+            .value("grace", "TIME", "the minimum time that the holder gets to finish (default 0s)"),
             .boolean("now", "free the lease immediately, although its holder may still be working"),
-            .value("prefix", "PREFIX", "instead of NAME: all holders of leases whose names begin with this"),
-            .value("identity", "IDENTITY", "instead of NAME: all holders with this identity"),
-            .boolean("force", "with --prefix or --identity: end them, instead of only counting them"),
+            .value("prefix", "PREFIX", "instead of NAME: select all holders under this prefix"),
+            .value("identity", "IDENTITY", "instead of NAME: select all holders with this identity"),
+            .boolean("force", "revoke the selected holders, which are otherwise only counted"),
         ] + Flag.forcedEnd + Flag.client,
-        summary: "End another client's lease: it is no longer renewed.",
+        summary: "End another client's lease by refusing its renewals.",
         details: """
-            The lease ends at its deadline, or after the grace period if that is later. At its next renewal, the holder
-            learns who revoked the lease and why. It then stops its work and releases the lease. No other client gets
-            the lease before it is released or has ended.
+            The lease expires at its deadline, or after --grace if that is later. The holder
+            learns of the revocation at its next renewal, and can release the lease earlier.
 
-            With --now, the lease is free immediately. Until the holder notices, only resources that check fencing
-            tokens are protected, so use --now for holders that are certainly gone. Only --now ends the lock-delay of a
-            former holder. That holder's tenure is already over, so --note then appears only in the audit log.
-
-            With --prefix, --identity or both, the command only says how many holders it would end. Add --force to
-            revoke their leases. Waiting clients stay in the queue. To keep the waiters of an identity from getting the
-            leases, first use leasehold rule block.
-
-              leasehold revoke --prefix app/leak/ --now --force
+            Use --now only if the holder is certainly gone. Otherwise two holders can
+            overlap, and only resources that check fencing tokens are protected. --now also
+            ends the lock-delay of a former holder.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

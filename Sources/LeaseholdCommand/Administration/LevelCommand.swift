@@ -9,14 +9,14 @@ extension Subcommand {
     static let nodeRaiseLevel = Subcommand(
         name: "node raise-level",
         flags: Flag.client,
-        summary: "Enable the features of an upgrade, and end rollbacks.",
+        summary: "Enable an upgrade's features, which prevents rollback.",
         details: """
-            The level decides which commands the cluster uses and writes to its disks. An upgrade does not change it, so
-            you can return to the older version. This command raises the level to the highest level that all nodes
-            support. That cannot be undone: older versions then refuse the data, and the cluster refuses them.
+            Raises the feature level to the highest level that all nodes support. Every
+            node, including learners, must run the new version and be connected to the
+            leader.
 
-            Every node, learners included, must run the new version and be connected to the leader. Otherwise the
-            command fails (not_supported, exit 64). It changes nothing if no node supports a higher level.
+            This cannot be undone: older versions can then neither read the data nor join
+            the cluster.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold node raise-level"

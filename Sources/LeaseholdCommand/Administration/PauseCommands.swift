@@ -11,13 +11,13 @@ extension Subcommand {
         parameters: [.required("PREFIX")],
         flags: [
             .value("for", "TIME", "end the pause after this time (default: only leasehold resume ends it)"),
-            .value("note", "TEXT", "the reason, shown to all who want such a lease"),
+            .value("note", "TEXT", "the reason, shown to the affected clients"),
         ] + Flag.client,
-        summary: "Grant no lease under a prefix of names, for maintenance.",
+        summary: "Stop granting leases under a prefix, for maintenance.",
         details: """
-            Holders keep their leases. To stop them too, follow the pause with leasehold revoke --prefix PREFIX --force.
-            Calls that wait keep their order, and continue when the pause ends. Other calls fail with paused (exit 75).
-            Pausing the same prefix again replaces its end and its note.
+            Current holders keep their leases; to end those too, run leasehold revoke
+            --prefix PREFIX --force afterwards. Waiting clients stay in the queue, and other
+            acquires fail with paused (exit 75).
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -54,10 +54,7 @@ extension Subcommand {
         parameters: [.required("PREFIX")],
         flags: Flag.client,
         summary: "End the pause of a prefix.",
-        details: """
-            PREFIX must be exactly that of the pause, as leasehold status shows it. Pauses of longer or shorter prefixes
-            stay, and the command names them.
-            """,
+        details: "PREFIX must match the pause exactly, as leasehold status shows it.",
         prerequisite: "while leasehold dev runs",
         example: """
             leasehold pause reports/

@@ -9,15 +9,13 @@ extension Subcommand {
         flags: [.boolean("force", "confirm that no client of the old cluster still holds a lease")] + Flag.client,
         summary: "End the quarantine after a restore early.",
         details: """
-            A restored cluster does not know the leases that were granted after the backup, so it grants no leases until
-            all of those must have expired: for 24h, or the time given with backup restore --quarantine. leasehold
-            status shows the time that is left.
+            A restored cluster grants no leases at first, because it does not know the
+            leases that were granted after the backup.
 
-            End the quarantine early if all clients of the old cluster have stopped, or if their longest TTL has passed
-            since the old cluster stopped. Otherwise two clients may hold the same lease, and only resources that check
-            fencing tokens are protected.
-
-            The command is refused while a declared node belongs to another cluster that has a leader.
+            End this quarantine only if all clients of the old cluster have exited, or if
+            their longest TTL has passed since the old cluster went down. Otherwise two
+            clients may hold the same lease, and only resources that check fencing tokens
+            are protected.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold backup end-quarantine --force"

@@ -9,10 +9,6 @@ extension Subcommand {
         name: "quota list",
         flags: Flag.client,
         summary: "Show the quotas of name prefixes, and their use (preview).",
-        details: """
-            A claim counts while it holds or waits, and during its lock-delay. The setting state-bytes limits the
-            whole cluster. Quotas for names that you may not read are left out.
-            """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold quota list"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -28,8 +24,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Limit the number of claims under a prefix of names (preview).",
         details: """
-            An acquire that exceeds the quota is refused with quota_exceeded (exit 69). Existing claims are not
-            affected, even if a new quota is lower than their number. Set CLAIMS to unlimited to remove a quota.
+            An acquire above the quota fails with quota_exceeded (exit 69), but existing
+            claims are not affected. To remove a quota, set CLAIMS to unlimited.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

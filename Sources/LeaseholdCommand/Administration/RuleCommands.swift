@@ -10,11 +10,11 @@ extension Subcommand {
         name: "rule add",
         parameters: [.required("IDENTITY"), .required("RIGHT"), .optional("PREFIX")],
         flags: Flag.client,
-        summary: "Add a rule that gives a right to a client.",
+        summary: "Grant a permission to a client.",
         details: """
-            With TLS, a client has no rights until a rule gives them. The rights read, hold and manage apply to the leases
-            whose names begin with PREFIX, or to all if you leave it out. The right backup allows leasehold backup save.
-            An identity may end with *. If the rule exists, nothing changes. To remove a rule, use leasehold rule set.
+            With TLS, a client has no permissions until a rule grants them. RIGHT is the
+            permission: read, hold, manage or backup. Without PREFIX, the rule applies to
+            all leases. IDENTITY may end with *. To remove a rule, use leasehold rule set.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rule add client/worker hold jobs/"
@@ -34,11 +34,8 @@ extension Subcommand {
     static let ruleList = Subcommand(
         name: "rule list",
         flags: Flag.client,
-        summary: "Show the rules for rights to leases, and who is blocked.",
-        details: """
-            The output is a valid file for leasehold rule set. Its first line names the version of the rules, so that set
-            can refuse the file if the rules have changed meanwhile.
-            """,
+        summary: "Show the access rules and the blocked identities.",
+        details: "The output is a valid file for leasehold rule set.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold rule list"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -53,18 +50,14 @@ extension Subcommand {
         name: "rule set",
         parameters: [.required("FILE")],
         flags: [
-            .boolean("force", "even if the file has no rules, or live holders lose their leases at their deadlines")
+            .boolean("force", "apply the file even if it has no rules, or current holders would lose their leases")
         ] + Flag.client,
-        summary: "Replace the rules that give rights to leases.",
+        summary: "Replace all access rules.",
         details: """
-            Each line of the file has an identity, a right (read, hold, manage or backup) and the beginning of the lease names.
-            An identity may end with *. Without the third column, a rule applies to all leases. A comment begins with #
-            and needs a line of its own. If FILE is -, the command reads standard input. Only administrators can change rules.
-
-            Begin with the output of leasehold rule list. If the rules have changed since, the command refuses the file. A
-            file without the line that names the version replaces the rules of any version. The command also refuses
-            rules under which current holders would lose their leases, and lists those holders. It refuses a file without
-            rules too. --force applies such files anyway.
+            Start from the output of leasehold rule list, so that the command can refuse the
+            file if someone has changed the rules since. Each line has an identity, a
+            permission and an optional prefix, as for leasehold rule add. If FILE is -, the
+            command reads standard input.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rule set rules"
@@ -125,8 +118,11 @@ extension Subcommand {
         name: "rule check",
         parameters: [.required("IDENTITY"), .required("RIGHT"), .optional("NAME")],
         flags: Flag.client,
-        summary: "Tell whether an identity has a right to a lease, or to all.",
-        details: "If the identity lacks the right, the command exits with 77 (denied).",
+        summary: "Check whether an identity has a permission.",
+        details: """
+            RIGHT is read, hold, manage or backup. Exits with 77 if the identity lacks that
+            permission.
+            """,
         prerequisite: "as an administrator",
         example: "leasehold rule check client/worker hold jobs/nightly"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -151,11 +147,11 @@ extension Subcommand {
         name: "rule block",
         parameters: [.required("IDENTITY")],
         flags: Flag.client,
-        summary: "Deny everything to an identity, and end its connections.",
+        summary: "Block an identity, and close its connections.",
         details: """
-            Use it when a certificate or its key was stolen. Leases of the identity end at their deadlines. The command waits
-            until all nodes have ended the connections, and exits with 76 if some do not confirm that. Credentials that the identity has
-            created for others remain valid, so the command lists them.
+            Use this if a key was stolen. The identity's leases last until their deadlines.
+            Credentials that it has created for others remain valid, so the command lists
+            them. Exits with 76 if a node does not confirm the block.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rule block client/worker"
@@ -209,7 +205,7 @@ extension Subcommand {
         name: "rule unblock",
         parameters: [.required("IDENTITY")],
         flags: Flag.client,
-        summary: "End the block of an identity.",
+        summary: "Unblock an identity.",
         prerequisite: "as an administrator",
         example: "leasehold rule unblock client/worker"
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -29,8 +29,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Change a setting of the whole cluster.",
         details: """
-            No restart is needed. leasehold settings list shows all settings.
-            These tuning settings are previews: idempotency-keys, retention, tenures.
+            No restart is needed. leasehold settings list shows all settings. The settings
+            idempotency-keys, retention and tenures are previews.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold settings set tenures-per-lease 32"

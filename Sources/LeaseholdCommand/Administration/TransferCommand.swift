@@ -13,10 +13,9 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Transfer a lease to a chosen client that waits for it.",
         details: """
-            The new holder gets a new token. The old holder must have stopped its work before. If the claim in --to does
-            not wait for the lease, nothing is done (transfer_refused), and the old holder may continue. The same
-            applies if the lease would have more holders than the capacity of that claim allows, or if an earlier waiter
-            has a smaller capacity.
+            Finish your work first, because the new holder gets the lease immediately, with
+            a new token. If the transfer is refused (transfer_refused), you still hold the
+            lease.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

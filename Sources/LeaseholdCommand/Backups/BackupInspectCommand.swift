@@ -7,9 +7,8 @@ extension Subcommand {
         parameters: [.required("FILE")],
         summary: "Check a backup file, and show its content.",
         details: """
-            Reads the whole file and loads it as a restore would. A damaged file is refused with the position of the
-            first damage (corrupt, exit 65), a file from a newer version with not_supported. The command also
-            reads the snapshots in a node's data directory. If FILE is -, it reads standard input.
+            Exits with 65 if the file is damaged. If FILE is -, the command reads standard
+            input.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

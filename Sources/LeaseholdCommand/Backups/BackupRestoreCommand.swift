@@ -12,49 +12,32 @@ extension Subcommand {
         flags: [
             .value("config", "FILE", "the configuration file of the node (default LEASEHOLD_SERVE_CONFIG)"), .nodes,
             .nodeName,
-            .boolean("force", "restore in spite of all reasons that the command has listed"),
+            .boolean("force", "accept all the risks that a refused restore has listed"),
             .value("data", "DIR", "the node's data directory (default /var/lib/leasehold)"),
             .value(
                 "quarantine", "TIME",
                 "grant no leases for this long (default 24h; backup inspect proposes a shorter time)"),
-            .repeated("block", "WHO", "also block this identity, such as client/worker; can be given several times"),
+            .repeated("block", "WHO", "also block this identity, such as client/worker; repeatable"),
             .repeated(
                 "drop", "PART",
-                "leave out rules or credentials; can be given twice. With TLS and no rules, clients have no rights"),
-            .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_SERVE_TLS, or no TLS)"),
+                "leave out rules or credentials; repeatable. With TLS and no rules, clients have no permissions"),
+            .value("tls", "DIR", "the node's certificate directory (default LEASEHOLD_SERVE_TLS, or no TLS)"),
         ],
         summary: "Start a new cluster from a backup or a volume snapshot.",
         details: """
-            Restore only once, on one node: each restore creates a separate cluster. If FILE is -, the command reads
-            standard input. FILE can also be a data directory, such as the node's own or a mounted volume snapshot. Never
-            start a majority of the nodes from volume snapshots: restore the newest data, and move the data of the other
-            nodes away.
+            FILE is a backup, a data directory such as a mounted volume snapshot, or - for
+            standard input. Run the command as the node's user, with the same settings as
+            leasehold serve and a correct wall clock. The node's old data normally moves to
+            the subdirectory previous, and overwrites what is there.
 
-            Give the same settings as to leasehold serve, and run the command as the node's user.
-            The command replaces the data directory atomically. The old data moves to the subdirectory previous, and
-            replaces the data there. But if previous has data, a restored directory that has never left its quarantine is
-            deleted instead, and previous stays. The report says which has happened.
-            Surviving nodes can keep running: this node restarts automatically, and the others join the new cluster once
-            they have had no leader for 30s. But make sure that the nodes that you cannot reach stay down.
+            Restore only once, on one node, because each restore creates a separate cluster.
+            Surviving nodes can keep running, and join the new cluster automatically. Make
+            sure that the nodes that you cannot reach stay down, and never start a majority
+            of the nodes from volume snapshots.
 
-            The command refuses if the old cluster may still be working, if this node or another running node has newer
-            data of the same cluster, if it would delete data that the backup may lack, or if --quarantine is shorter
-            than a known TTL. It lists all reasons that apply.
-
-            New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
-            Clients of the old cluster learn that their leases have ended (restored). The clock of this machine must be
-            right. If the date in the backup is in the future, a later restore may grant lower tokens than this restore.
-
-            A backup does not contain the leases that were granted after it was saved. So the new cluster grants no
-            leases until all of those must have expired: after 24h, the longest possible TTL, unless you give
-            --quarantine. The command shows the longest TTL that clients had requested before the backup. A quarantine
-            of that length is enough if no client has requested a longer TTL since. leasehold backup end-quarantine ends
-            the quarantine early.
-
-            The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
-            lost: use --block for identities that were blocked since, and revoke credentials again. Without TLS, a
-            cluster has no administrators who could change the rules. So a backup with rules needs --tls or
-            --drop rules.
+            The new cluster grants no leases during its quarantine, so that the leases of
+            the old cluster can expire. Access control returns to its state in the backup,
+            so repeat later blocks with --block, and revoke credentials again.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

@@ -12,26 +12,17 @@ extension Subcommand {
         flags: Flag.client + [
             .value("node", "NODE", "the ID of the node to download from (default: a follower)"),
             .value("data", "DIR", "back up the data directory of a stopped node instead"),
-            .boolean("force", "with --data: read the directory although its node runs, for lack of a majority"),
+            .boolean("force", "with --data: read the directory even if its node is running"),
         ],
         summary:
             "Save a backup of a cluster, or of a stopped node.",
         details: """
-            The backup contains everything that was acknowledged before the command started. A node creates a snapshot,
-            if it has no recent one, and sends it slowly enough not to disturb clients. If the connection breaks, the
-            download continues, if necessary from another node. --timeout bounds the wait for a node that makes no
-            progress. FILE is checked during the download, appears only when it is complete, and is never overwritten.
-            If the cluster has a leader, one reachable node is enough, even a follower behind a tunnel.
+            The backup contains every write that was acknowledged before the command
+            started. FILE is never overwritten. Keep it private, because it reveals all
+            leases, records and rules.
 
-            If FILE is -, the backup goes to standard output and the report to standard error. Check the exit status: after
-            a failure the output is incomplete, and inspect and restore refuse it. A backup reveals all leases, records and
-            rules. If standard output is a file that all users can read, it gets mode 600. Before a pipe, run umask 077.
-
-            With --data, the node must be stopped, unless you add --force. Its directory is not changed: keep it until a
-            restore has worked, or for the return of the node. If several nodes are left, save a backup from each,
-            and restore the one whose last entry has the highest term and, within that term, the highest index. The backup
-            includes the log entries that the node did not know to be committed, because a node learns of a commit
-            slightly after a client does.
+            If FILE is -, the backup goes to standard output. Run umask 077 first, and check
+            the exit status, because the output is incomplete after a failure.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold backup save /tmp/leases.backup",

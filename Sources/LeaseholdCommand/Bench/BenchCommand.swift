@@ -19,27 +19,17 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Measure the performance of a cluster (preview).",
         details: """
-            WORKLOAD is acquire, renew, cycle, read, watch or fleet. The names of the leases begin with PREFIX (default
-            bench/ and six random digits).
+            Workloads:
+              acquire  acquires distinct leases and keeps them
+              renew    renews held leases
+              cycle    acquires and releases one lease per connection
+              read     reads held leases
+              watch    changes leases that all connections watch
+              fleet    holds one lease per client while you test a failover
 
-            acquire acquires leases with distinct names and keeps them. renew renews leases that were acquired before,
-            and counts claims. cycle acquires and releases one lease per connection. read reads held leases. In the
-            result, errors are operations that failed after all retries, unknown are those without an answer, and
-            gap_ms_max is the longest time without an acknowledgement. acquire can fill the state within seconds, so
-            use a test cluster, and raise its setting state-bytes.
-
-            watch changes the values of leases that all connections watch. In the result, ops are delivered changes,
-            errors are changes that a watcher missed or received twice, and unknown are watchers that had to
-            resynchronize. The times are those from sending a change to its delivery. If a node stops, its watchers
-            continue at another one.
-
-            fleet holds one lease for each of --connections clients, which connect as clients of the SDK do. The
-            duration begins when all hold their leases. Stop or kill a node meanwhile to test a failover. The result has
-            the lost leases, the dials since then, and the smallest margin: the least time that a lease had left when
-            it was renewed. Run it for longer than the TTL after the failure. After the benchmark, the leases are left
-            to expire.
-
-            The exit status is 1 if the result has errors or lost leases.
+            Use a test cluster, because acquire can fill the state within seconds. The lease
+            names begin with PREFIX (default bench/ and six random digits). Exits with 1 if
+            operations failed or leases were lost.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold bench cycle --connections 8 --duration 2s"

@@ -41,16 +41,17 @@ extension Subcommand {
     static let certCreate = Subcommand(
         name: "cert create", parameters: [.required("DIR")],
         flags: [
-            .value("nodes", "A,B,C", "the names of the nodes; any: one certificate for all"),
+            .value("nodes", "A,B,C", "the host names of the nodes, or any for one shared certificate"),
             .value("admin", "NAME", "the name of the first administrator (default admin)"), .host, .lifetime,
         ],
         summary: "Create the certificates of a new cluster.",
         details: """
-            DIR receives the key of a certificate authority (CA), and a folder for each node and the administrator. Copy
-            each folder to its machine. Anyone with ca.key can create administrators: keep it off the nodes.
+            DIR receives the key of a certificate authority (CA), and a directory for each
+            node and the administrator. Copy each directory to its machine. Keep ca.key off
+            the nodes, because anyone who has it can create administrators.
 
-            A name is the host of a node's peer address. With --nodes any, all nodes share one folder, as the pods of a
-            StatefulSet must. Removing a node then revokes nothing: replace the CA with leasehold cert add-ca.
+            With --nodes any, all nodes share one certificate, as the pods of a StatefulSet
+            must. Removing a node then revokes nothing, unless you also replace the CA.
             """,
         example:
             "leasehold cert create certs --nodes a.example,b.example,c.example --admin ana --host leases.example.com"
@@ -88,22 +89,27 @@ extension Subcommand {
     static let certNode = command(
         .node, "NODE", "Create the certificate of another node.",
         details: """
-            NODE is the node's name, or any for a certificate that all nodes share. Anyone who has the certificate and
-            its key can act as a node, so do not create spare certificates in advance.
+            NODE is the node's name, or any for a certificate that all nodes share. Do not
+            create spare certificates, because anyone who has the key can act as a node.
             """,
         example: "leasehold cert node certs d.example")
 
     /// Creates the certificate of a client.
     static let certClient = command(
         .client, "NAME", "Create the certificate of a client.",
-        details:
-            "One folder is one identity: programs that use the same folder have the same rights and share their leases.",
+        details: """
+            Programs that use the same certificate are one identity, so they share their
+            permissions and their leases.
+            """,
         example: "leasehold cert client certs worker")
 
     /// Creates the certificate of an administrator.
     static let certAdmin = command(
         .admin, "NAME", "Create the certificate of an administrator.",
-        details: "The owner of ca.key can always do this, even if all administrators are lost.",
+        details: """
+            This needs only ca.key, so it works even if all administrators have lost their
+            certificates.
+            """,
         example: "leasehold cert admin certs ben")
 
     private static func command(
@@ -128,10 +134,9 @@ extension Subcommand {
     static let certList = Subcommand(
         name: "cert list", parameters: [.required("DIR")],
         summary: "Show identities and when their certificates expire.",
-        details:
-            """
-            DIR is the folder of cert create, or of one identity. Exits with 1 if a certificate has less than a quarter of its
-            lifetime and less than 30 days left.
+        details: """
+            DIR is the directory of cert create, or of one identity. Exits with 1 if a
+            certificate expires soon.
             """,
         prerequisite: "after leasehold cert create certs", example: "leasehold cert list certs"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -153,8 +158,8 @@ extension Subcommand {
         ],
         summary: "Replace the certificates and keys of all identities.",
         details: """
-            Each certificate keeps its names, and is valid for its original lifetime from now on. Copy the folders to their
-            machines: running nodes and programs notice the new files.
+            Copy the directories to their machines afterwards. Running nodes and clients
+            load the new files automatically.
             """,
         prerequisite: "after leasehold cert create certs", example: "leasehold cert renew certs"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -169,10 +174,11 @@ extension Subcommand {
 
     static let certAddCA = Subcommand(
         name: "cert add-ca", parameters: [.required("DIR")],
-        summary: "Create the next CA, and trust it too.",
+        summary: "Create a new CA, and trust it beside the old one.",
         details: """
-            Three steps replace the CA without downtime: cert add-ca, cert renew, cert drop-old-ca. Copy the folders to their
-            machines after each one. After the first and the last step, also copy ca.crt to clients with credentials,
+            To replace the CA without downtime, run cert add-ca, cert renew and cert
+            drop-old-ca, and copy the directories to their machines after each step. After
+            the first and the last step, also copy ca.crt to clients with credentials,
             Prometheus, proxies and load balancers.
             """,
         prerequisite: "after leasehold cert create certs", example: "leasehold cert add-ca certs"
@@ -182,8 +188,9 @@ extension Subcommand {
         name: "cert drop-old-ca", parameters: [.required("DIR")],
         summary: "Stop trusting the CA that was replaced.",
         details: """
-            Copy the folders to their machines afterwards, and replace every other copy of ca.crt. If the key of the old CA was
-            stolen, then restart the nodes one by one: this closes connections that were made with certificates of the old CA.
+            Copy the directories to their machines afterwards, and replace every other copy
+            of ca.crt. If the old CA's key was stolen, also restart the nodes one by one to
+            close existing connections.
             """,
         prerequisite: "after leasehold cert add-ca and cert renew", example: "leasehold cert drop-old-ca certs"
     ) { (arguments) throws(CommandError) -> Int32 in try changeAuthorities(arguments, adds: false) }

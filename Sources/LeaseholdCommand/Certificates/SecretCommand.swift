@@ -7,11 +7,9 @@ extension Subcommand {
         name: "cert kubernetes-secret", parameters: [.required("DIR"), .required("SECRET"), .optional("NAMESPACE")],
         summary: "Print one identity as a Kubernetes Secret.",
         details: """
-            SECRET is the name of the Secret. Without NAMESPACE, kubectl uses its current one.
-
-            Pipe the output into kubectl apply -f -, and again after cert renew. The Secret contains ca.crt, tls.crt and
-            tls.key of this identity, and never the key of the CA. If standard output is a file that all users can read,
-            that file gets mode 600.
+            DIR is the directory of one identity, and SECRET is the name of the Secret. The
+            output contains a private key. Pipe it into kubectl apply -f -, and repeat that
+            after cert renew.
             """,
         example: """
             leasehold cert create pod-certs --nodes any

@@ -51,7 +51,7 @@ extension Subcommand {
         ("record", "Read and write the data that a holder leaves to the next one."),
         ("node", "List, probe and replace the nodes of a cluster."),
         ("backup", "Save, inspect and restore backups."),
-        ("cert", "Create and renew the certificates for TLS."),
-        ("rule", "Give rights to clients, and block them."),
+        ("cert", "Create and renew the certificates for mTLS."),
+        ("rule", "Grant permissions to clients (RBAC), and block them."),
     ]
 }

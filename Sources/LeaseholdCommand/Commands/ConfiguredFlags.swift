@@ -176,9 +176,9 @@ extension Flag {
 
     /// For commands that read the file of a node.
     static let nodeConfig = Flag.value(
-        "config", "FILE", "on a node: take nodes and tls from its file")
+        "config", "FILE", "read nodes and tls from a node's configuration file")
     /// Only the command line can set it.
-    static let check = Flag.boolean("check", "test the settings and the certificates, and exit")
+    static let check = Flag.boolean("check", "validate the settings and the certificates, and exit")
 
     /// The environment variable of a server's flag: `LEASEHOLD_SERVE_LISTEN_PEER` for `--listen-peer`.
     package var variable: String {

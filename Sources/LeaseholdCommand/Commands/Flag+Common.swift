@@ -16,7 +16,7 @@ extension Flag {
 
     /// The folder with the identity of a command.
     static let tls = Flag.value(
-        "tls", "DIR", "the folder with your certificate (default LEASEHOLD_TLS; without one: no TLS)")
+        "tls", "DIR", "your certificate directory, for mTLS (default LEASEHOLD_TLS; without one: no TLS)")
 
     /// The file with the secret of a client.
     static let credentialFile = Flag.value(

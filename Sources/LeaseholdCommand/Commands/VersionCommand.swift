@@ -30,7 +30,7 @@ extension Output {
 
 extension Subcommand {
     static let version = Subcommand(
-        name: "version", summary: "Show the version of this program.", example: "leasehold version"
+        name: "version", summary: "Show the version of this binary.", example: "leasehold version"
     ) { (arguments) throws(CommandError) -> Int32 in
         let commit = CurrentProcess.buildCommit
         let result = JSON.object([

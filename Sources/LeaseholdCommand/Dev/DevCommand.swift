@@ -9,9 +9,9 @@ extension Subcommand {
         parameters: [.optional("SIZE")],
         flags: [
             .value("data", "DIR", "the data directory (default ~/.local/state/leasehold/dev)"),
-            .value("tls", "DIR", "use TLS with the certificates in this folder; creates it if it does not exist"),
+            .value("tls", "DIR", "use TLS with the certificates in this directory, which is created if needed"),
             .value(
-                "audit", "FILE", "append who got, lost or changed what to FILE.1, FILE.2 and so on, one for each node"),
+                "audit", "FILE", "write the audit logs of the nodes to FILE.1, FILE.2 and so on"),
             .value(
                 "port", "PORT",
                 "the first client port, or 0 for free ones; peers use PORT+100, HTTP PORT+200 (default 7401)"),
@@ -21,19 +21,15 @@ extension Subcommand {
         ],
         summary: "Start a cluster on this machine, and show the next steps.",
         details: """
-            SIZE is the number of nodes (default 3, or as in the existing data).
+            SIZE is the number of nodes (default 3, or as in the existing data). All nodes
+            shut down with this command, and the next start continues with their data.
 
-            Each node is a separate process with its own data directory and real sockets, as in production. All nodes
-            stop with this command, and the next start continues with their data. If a node ends early, the command
-            shows how to restart it. It refuses directories that another user owns or can write to.
-            With --tls, the first start sets the rule "* hold", which lets every client hold all leases.
+            In a container, use --listen 0.0.0.0. Without --tls, anyone who can connect can
+            then do everything.
 
-            In a container, use --listen 0.0.0.0. Without --tls, everyone who can connect can then do everything.
-            If HTTP clients use a host name, such as that of the container's service, list it in --http-host.
-            The certificate of --tls is valid only for 127.0.0.1.
-
-            With --temporary, the cluster also ends with the process that has started it.
-            With -o json, the only output is one line when the cluster is ready. It has the keys endpoints and pids.
+            In tests, use --temporary, which also shuts the cluster down when the parent
+            process exits. With -o json, the only output is one line with the keys endpoints
+            and pids, once the cluster is ready.
             """,
         example: "leasehold dev 5 --data leasehold-five --port 7801"
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -15,11 +15,10 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Check whether a fencing token belongs to a current holder.",
         details: """
-            It is safer for a resource to store the highest token that it has seen, and to refuse lower tokens. Use this
-            command only if the resource cannot do so. The lease can change hands right after the answer, so act on it
-            immediately. The answer includes the capacity of the claim. Accept a write only if the capacity is 1:
-            otherwise the token may belong to a reader. If the token is not current, the command prints its answer, and
-            exits with 79.
+            Use this only for a resource that cannot store the highest token and refuse
+            lower ones, because the lease can change hands right after the answer. Accept a
+            write only if the reported capacity is 1, since the token may otherwise belong
+            to a reader. Exits with 79 if the token is stale.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

@@ -11,11 +11,7 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: Flag.client,
         summary: "Show a lease's holders, newest first, and why each tenure ended.",
-        details: """
-            Times are in UTC, from the clocks of the leaders at that time. The cluster keeps a limited number of past
-            tenures per lease and in total. The table begins with the current holders, and JSON has only past ones.
-            The run of a job shows its occurrence and its result, and failed work shows the reason that its holder gave.
-            """,
+        details: "Times are in UTC. The cluster keeps only a limited number of past tenures.",
         prerequisite: "while leasehold dev runs",
         example: """
             claim=$(leasehold acquire jobs/yearly --ttl 60s -o json | sed 's/.*"claim": "//; s/".*//')

@@ -10,11 +10,10 @@ extension Subcommand {
         name: "job list",
         parameters: [.optional("PREFIX")],
         flags: Flag.client,
-        summary: "Show scheduled jobs: which run, which fail, and why.",
+        summary: "Show scheduled jobs with their last success and failure.",
         details: """
-            A job is listed from its first run with --once-per or --once-for. A periodic job is failing until the failed
-            occurrence, a later scheduled run or a forced run has succeeded, and overdue if it has not succeeded for a
-            period and a quarter. Any other job is failing if its last run has failed. Times are in UTC.
+            A job is listed from its first leasehold run with --once-per or --once-for.
+            Times are in UTC.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -57,8 +56,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Forget a retired job, so that it is no longer overdue.",
         details: """
-            A job that is still scheduled runs at its next start, even for an occurrence that has succeeded, and is
-            listed again. A run in progress is not affected.
+            If the job is still scheduled, it runs at its next start, even for an occurrence
+            that has already succeeded.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

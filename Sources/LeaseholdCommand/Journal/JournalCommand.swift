@@ -10,9 +10,9 @@ extension Subcommand {
         parameters: [.required("DIR")],
         summary: "Show the journal of a node, and any damage (preview).",
         details: """
-            Changes nothing. Stop the node first, or the end of the log may look incomplete. An incomplete last write is
-            normal after a crash: the next start removes it. Damage to data that had been synced is reported as
-            first_damage, and the node refuses to start with it. The command then exits with 65 after its result.
+            Changes nothing. Shut the node down first, or the end of the log may look
+            incomplete. An incomplete last write is normal after a crash. Exits with 65 if
+            synced data is damaged.
             """,
         prerequisite: "after leasehold dev has run",
         example: "leasehold journal inspect ~/.local/state/leasehold/dev/1"

@@ -11,43 +11,23 @@ extension Subcommand {
         name: "acquire",
         parameters: [.required("NAME")],
         flags: [
-            .value("ttl", "TIME", "how long the lease lives without renewal (required)"),
-            .value("holder", "LABEL", "a label of the holder, for people (default HOST:PID)"),
+            .value("ttl", "TIME", "how long the lease lasts without a renewal (required)"),
+            .value("holder", "LABEL", "a human-readable label for the holder (default HOST:PID)"),
             .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
             .value("wait", "TIME", "how long to wait in the queue, or forever (default 0s)"),
             .lockDelay,
         ] + Flag.capacity + Flag.budget + Flag.client,
         summary: "Acquire a lease, or wait in the queue for it.",
         details: """
-            The lease is held until it is released or its TTL has passed; nothing renews it after this command has
-            ended. To hold a lease for as long as a command works, use leasehold run.
+            Nothing renews the lease after this command exits. To hold a lease for as long
+            as a command works, use leasehold run. Pass the fencing token to the protected
+            resource, which must refuse lower tokens.
 
-            Each new tenure has a higher fencing token. Pass the token to the resource that the lease protects, and let
-            the resource refuse lower ones. Exit 75 if another client holds the lease, after the wait if there is one.
-            If no answer comes, the acquire is cancelled, and the command exits with 76.
+            The queue is FIFO, and time in the queue does not count towards --timeout. Exits
+            with 75 if the lease was not granted. If the cluster does not answer, the
+            command cancels the acquire and exits with 76.
 
-            Waiting clients get the lease in the order of their requests, and keep their position during failovers. Time
-            in the queue does not count for --timeout. On a terminal, the command shows the queue position and the claim
-            ID, to which the holder can transfer the lease. With --wait, the command also keeps trying during an outage,
-            while a quota is used up, or during leasehold pause.
-
-            With --capacity 5, up to five clients hold the lease at once. With --shared, any number of readers do, but
-            never beside a writer. If clients give different capacities, the smallest one among the holders applies.
-            Members of a service have the capacity unlimited, and cannot use the same name as other claims.
-
-              leasehold acquire jobs/nightly --ttl 10m --wait 30s
-              leasehold acquire databases/orders --ttl 10m --capacity 5 --wait forever
-              leasehold acquire catalog --ttl 10m --shared --wait forever
-              leasehold acquire disks/7 --ttl 10s --lock-delay 20s
-
-            With --budget-of, the lease is the permission to take one member of a service down. It is granted only while
-            enough other members are available: otherwise the command exits with 75 (budget_exceeded), after the wait if
-            there is one. Hold the lease until the member is registered again; with leasehold run, let the command wait
-            for that registration. Each lease that is held under a budget of the service counts as one unavailable
-            member. So does a member that died, until another one replaces it. Percentages refer to the expected number
-            of members and are rounded down: 25% of three members is 0.
-
-              leasehold acquire drains/host-7 --ttl 1h --budget-of services/api --max-unavailable 1 --wait forever
+            A percentage in --max-unavailable is rounded down, so 25% of three members is 0.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/nightly --ttl 60s"
@@ -162,8 +142,8 @@ extension ClientSession {
 extension Flag {
     /// The flags that ``Arguments/capacity()`` reads.
     static let capacity: [Flag] = [
-        .value("capacity", "COUNT", "how many holders it allows at once, or unlimited (default 1)"),
-        .boolean("shared", "hold it as a reader: beside other readers, never beside a writer"),
+        .value("capacity", "COUNT", "use the lease as a semaphore with this many holders, or unlimited (default 1)"),
+        .boolean("shared", "hold the lease as a reader of a read-write lock"),
     ]
 
     static let lockDelay = Flag.value(

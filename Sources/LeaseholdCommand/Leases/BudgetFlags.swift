@@ -5,10 +5,14 @@ internal import LeaseholdBase
 extension Flag {
     /// Flags that turn a lease into the permission to take a member of a service down.
     static let budget: [Flag] = [
-        .value("budget-of", "SERVICE", "preview: grant only while this service can spare another member"),
-        .value("max-unavailable", "COUNT|PERCENT", "with --budget-of: the most unavailable members, such as 1 or 25%"),
-        .value("min-available", "COUNT|PERCENT", "with --budget-of: the fewest available members, such as 3 or 75%"),
-        .value("member", "CLAIM", "with --budget-of: the claim ID of the member to take down, from service members"),
+        .value("budget-of", "SERVICE", "preview: grant the lease only within this service's disruption budget"),
+        .value(
+            "max-unavailable", "COUNT|PERCENT",
+            "with --budget-of: how many members may be unavailable, such as 1 or 25%"),
+        .value(
+            "min-available", "COUNT|PERCENT", "with --budget-of: how many members must stay available, such as 3 or 75%"
+        ),
+        .value("member", "CLAIM", "with --budget-of: the claim ID of the member to take down"),
     ]
 }
 

@@ -11,11 +11,9 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Cancel an acquire whose outcome is unknown.",
         details: """
-            REQUEST is the request ID from the error of the acquire.
-
-            If the acquire holds the lease, the lease is released. If the acquire arrives later, it has no effect. In
-            the result, cancelled is false if the claim had already ended or the acquire was refused. The command exits
-            with 0 in both cases, because the acquire holds nothing afterwards.
+            REQUEST is the request ID in the error of the failed acquire. If that request
+            was granted, the lease is released. If it reaches the cluster later, it has no
+            effect.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold cancel jobs/nightly 00000000000000ff-1"

@@ -12,8 +12,8 @@ extension Subcommand {
         flags: [.stale, .boolean("wide", "show claim IDs and the queue too; not with --stale")] + Flag.client,
         summary: "Show who holds a lease, and since when.",
         details: """
-            If nobody holds the lease, the command prints its result, and exits with 66. The lock-delay of a former holder
-            can still block the lease. The result lists such lock-delays.
+            Exits with 66 if nobody holds the lease. The lock-delay of a former holder can
+            still block the lease, and is shown in the result.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/shown --ttl 1m\nleasehold get jobs/shown"
@@ -40,7 +40,7 @@ extension Subcommand {
 
 extension Flag {
     /// Allows any node to answer.
-    static let stale = Flag.boolean("stale", "read from any node; the data may be old, and its staleness is shown")
+    static let stale = Flag.boolean("stale", "allow a stale read from any node, and show its staleness")
 }
 
 extension ClientSession {

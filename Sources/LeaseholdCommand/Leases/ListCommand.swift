@@ -12,9 +12,8 @@ extension Subcommand {
         flags: [.stale] + Flag.client,
         summary: "Show held leases whose names start with PREFIX.",
         details: """
-            Leases are sorted by the bytes of their names. A long list is read in pages, and each lease has the log
-            index of its page. RECORD is the version of the lease's record. Lock-delays are listed too, and so are queues
-            that wait although nobody holds their lease.
+            The list includes leases that only have a lock-delay or a queue. The column
+            RECORD is the version of the lease's record.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold list jobs/"

@@ -11,8 +11,8 @@ extension Subcommand {
         flags: [.claim, .value("reason", "TEXT", "why the work has failed, for the history")] + Flag.client,
         summary: "Release a lease.",
         details: """
-            Releases the given claim and no other. A repeated release succeeds. If the lease was lost before, the command
-            shows the reason, and exits with 79: another client may have held it during your work.
+            A repeated release succeeds. Exits with 79 if the lease was already lost,
+            because another client may have held it during your work.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

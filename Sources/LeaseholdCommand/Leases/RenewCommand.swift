@@ -14,8 +14,8 @@ extension Subcommand {
         flags: [.claim] + Flag.client,
         summary: "Extend a lease by another TTL.",
         details: """
-            A claim that has ended cannot be renewed: the command exits with 79 and shows the reason. Acquire the lease
-            again, under a new token.
+            Exits with 79 if the lease was already lost. In that case, acquire it again to
+            get a new token.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

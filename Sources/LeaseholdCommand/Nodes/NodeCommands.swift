@@ -10,7 +10,6 @@ extension Subcommand {
         name: "node list",
         flags: Flag.client,
         summary: "Show the nodes, their votes and addresses.",
-        details: "The list comes from the leader and includes a change in progress.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold node list",
         synonyms: ["member"]
@@ -25,7 +24,7 @@ extension Subcommand {
         name: "node promote",
         parameters: [.required("NODE")],
         flags: Flag.client + [Flag.force],
-        summary: "Give a learner a vote once it has caught up.",
+        summary: "Promote a learner that has caught up to a voter.",
         prerequisite: "while leasehold dev runs, and node 4 is a learner",
         example: "leasehold node promote 4"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -38,10 +37,9 @@ extension Subcommand {
         flags: Flag.client + [Flag.force],
         summary: "Remove a learner or a voter, including the leader.",
         details: """
-            For emergencies. NODE is an ID from leasehold node list.
-
-            Take the node off --nodes first, or it joins again. The command is refused if the remaining voters that
-            answer would not form a majority. With --force the cluster stops until a majority is back.
+            This command is for emergencies. NODE is an ID from leasehold node list. Take
+            the node off --nodes first, or it joins again. If --force leaves no quorum, the
+            cluster is unavailable until enough nodes are back.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold node remove 3"
@@ -53,7 +51,7 @@ extension Subcommand {
         name: "node replace",
         parameters: [.required("NODE"), .required("WITH")],
         flags: Flag.client + [Flag.force],
-        summary: "Replace a voter by a learner in one step.",
+        summary: "Replace a voter with a learner in one step.",
         details: "The old node may be down. The learner must have caught up with the log.",
         prerequisite: "while leasehold dev runs, and node 4 is a learner",
         example: "leasehold node replace 3 4"
@@ -112,7 +110,7 @@ extension ClientSession {
 
 extension Flag {
     /// Overrides the check that a majority remains.
-    static let force = Flag.boolean("force", "do it even if the voters that answer are no majority afterwards")
+    static let force = Flag.boolean("force", "proceed even if the reachable voters would not form a quorum")
 }
 
 /// The nodes as the commands write them.

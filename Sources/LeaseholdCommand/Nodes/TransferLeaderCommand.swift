@@ -10,11 +10,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Make another node the leader.",
         details: """
-            Without NODE, the most current node takes over.
-
-            No lease is lost, and clients continue at the new leader. The command ends when the new leader is elected.
-            If the node does not take over within an election timeout, or up to 4s on slow disks, the old leader continues
-            (outcome_unknown, exit 76); the other node may still take over.
+            Without NODE, the most up-to-date node takes over. No lease is lost. Exits with
+            76 if the node has not taken over in time, although it may still do so.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold node transfer-leader"

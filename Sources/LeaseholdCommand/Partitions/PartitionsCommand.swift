@@ -10,10 +10,10 @@ extension Subcommand {
         name: "partitions",
         parameters: [.required("GROUP")],
         flags: Flag.client,
-        summary: "Show the owners and moves of a group's partitions (preview).",
+        summary: "Show a group's partition owners and rebalances (preview).",
         details: """
-            Workers are listed oldest first. Only active ones get partitions. A worker declines a partition whose work
-            fails or hangs. Any node may answer, with a state that is at most one second old.
+            A worker declines a partition whose work fails or hangs. Only active workers get
+            partitions.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

@@ -9,7 +9,7 @@ internal import LeaseholdWire
 /// Commands for records: small values that belong to a lease name and outlive its holders.
 extension Subcommand {
     private static let conditions: [Flag] = [
-        .value("claim", "CLAIM", "the claim ID that holds the lease; required while it is held"),
+        .value("claim", "CLAIM", "the holder's claim ID; required while the lease is held"),
         .value("if-version", "VERSION", "the version that the record must have; 0: it must not exist"),
     ]
 
@@ -87,13 +87,12 @@ extension Subcommand {
         ] + conditions + Flag.client,
         summary: "Write the record of a lease, for its next holder.",
         details: """
-            TEXT is the new content, at most 16 KiB. If it may begin with a dash, put it last, after --.
-            Empty input from a pipe or from standard input is refused. To empty a record, give "" as TEXT.
+            TEXT is the new content, at most 16 KiB. If it may begin with a dash, put it
+            last, after --. To empty a record, give "" as TEXT.
 
-            While the lease is held, only its holder can write, with --claim. So a former holder never overwrites the
-            progress of its successor. Holders with a capacity above 1 also need --if-version. If nobody
-            holds the lease, --if-version is enough. Exit 75 if another client holds the lease, or if the version is
-            not the current one.
+            While the lease is held, only its holder can write, with --claim. If the lease
+            is free or has a capacity above 1, --if-version is required. Exits with 75 if
+            another client holds the lease or the version does not match.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold record put imports/orders 4711 --if-version 0"

@@ -12,9 +12,9 @@ struct RunOptions {
     private(set) var acquire: Acquire
     /// How long to wait for all leases together.
     let wait: Wait
-    /// The time between TERM and KILL after a loss; zero if no TERM is sent.
+    /// The time between SIGTERM and SIGKILL after a loss; zero if no TERM is sent.
     let grace: Nanoseconds
-    /// The time between TERM and KILL while the lease is still held.
+    /// The time between SIGTERM and SIGKILL while the lease is still held.
     let stopGrace: Nanoseconds
     /// How long before the end of a lease the command is ended.
     var stopMargin: Nanoseconds { CommandDeadlines.stopMargin(ttl: acquire.ttl, grace: grace) }

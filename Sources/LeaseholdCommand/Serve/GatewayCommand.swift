@@ -15,17 +15,14 @@ extension Subcommand {
             .httpTLS,
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
             .value("endpoints", "A,B,C", "the nodes, each HOST[:PORT] (default: those of dev)"),
-            .value("tls", "DIR", "the folder with the gateway's certificate (default: no TLS)"),
+            .value("tls", "DIR", "the gateway's certificate directory (default: no TLS)"),
         ] + Flag.client.filter { $0.name == "timeout" },
-        summary: "Serve HTTP clients outside of the nodes.",
+        summary: "Run a standalone gateway for HTTP clients.",
         details: """
-            Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
-            cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
-            In a cluster with TLS, callers of the API need credentials: the gateway accepts no client certificates.
-            With -o json, each log line is a JSON object.
-
-            Every flag can also come from the file in --config, or from the environment:
-            --listen-http is LEASEHOLD_SERVE_LISTEN_HTTP.
+            Run a gateway next to an application that cannot connect to the nodes, or to
+            keep HTTP load away from them. With TLS, callers authenticate with credentials,
+            because a gateway accepts no client certificates. Configuration and logs work as
+            for leasehold serve.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold gateway --endpoints 127.0.0.1 --listen-http 127.0.0.1:7700"

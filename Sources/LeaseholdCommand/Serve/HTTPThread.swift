@@ -171,16 +171,16 @@ extension Endpoint {
 extension Flag {
     /// Names under which browsers and other HTTP clients reach the server.
     static let httpHost = Flag.value(
-        "http-host", "NAME,…", "host names that HTTP clients use, beside those in the other addresses")
+        "http-host", "NAME,…", "additional host names that HTTP clients may use")
     /// The operator's promise that a connection belongs to one client.
     static let httpDirect = Flag.boolean(
         "http-direct",
-        "preview: no proxy is in front, so a Kubernetes Lease is free at once when its holder releases it")
+        "preview: free a released Kubernetes Lease immediately; never use this behind a proxy")
     /// A certificate that only HTTP clients see.
     static let httpTLS = Flag.value(
         "http-tls", "DIR",
-        "with --tls: the folder with another certificate for HTTP clients, such as one of a public CA")
+        "with --tls: a separate certificate directory for HTTPS, such as from a public CA")
     /// Another site whose pages may use the server.
     static let httpCORS = Flag.value(
-        "http-cors", "ORIGIN", "let pages of this origin send requests with a credential (default: none)")
+        "http-cors", "ORIGIN", "allow authenticated CORS requests from this origin (default: none)")
 }

@@ -13,19 +13,16 @@ extension Subcommand {
             .value("nodes", "A,B,C", "the names of the nodes, as for leasehold serve"),
             .value("timeout", "TIME", "give up after this long (default 30s)"), .tls,
         ],
-        summary: "Initialize a new cluster, once its empty nodes run.",
+        summary: "Initialize a new cluster of running, empty nodes.",
         details: """
-            Run this once, by hand. All declared nodes must answer, be empty and have the same list. The command waits
-            for these conditions, and then for the first leader. Nodes that you add later join by themselves.
+            Run this once, by hand, and never from a service or a provisioning script. If
+            the volumes of an existing cluster are lost or not mounted, init creates a
+            second cluster, which grants leases that old holders still have. After a loss of
+            data, restore a backup instead.
 
-            Never run it from a service, a hook or a provisioning script. If no node in the list has seen the old cluster,
-            the command initializes a second cluster, which grants leases that old holders still have. That happens if
-            all volumes are lost or not mounted, or after one lost disk and a changed list. Restore a backup instead.
-
-            With TLS, use the certificate of an administrator, or run the command on a node with that node's --config.
-
-            If the cluster exists, the command changes nothing and exits with 0. So you can repeat it after an
-            interruption. It exits with 78 if an empty node has seen a cluster that does not answer now.
+            The command waits until all declared nodes answer, are empty and have the same
+            list. If the cluster already exists, it changes nothing and exits with 0. With
+            TLS, use an administrator's certificate, or run it on a node with --config.
             """,
         prerequisite: "while the nodes run",
         example: "leasehold init --endpoints 127.0.0.1:7401"

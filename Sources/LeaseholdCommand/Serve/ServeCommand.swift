@@ -11,77 +11,51 @@ extension Subcommand {
         flags: [
             .config, .check, .nodes, .nodeName,
             .value(
-                "stop-wait", "TIME", "serve this long after SIGTERM if a majority needs it (default 0)"),
+                "stop-wait", "TIME",
+                "delay a graceful shutdown up to this long while the quorum needs this node (default 0)"),
             .value("data", "DIR", "the data directory (default /var/lib/leasehold)"),
             .value("listen-client", "ADDRESS", "the address for clients"),
             .value("listen-peer", "ADDRESS", "the address for other nodes"),
             .value("listen-http", "ADDRESS", "the address for HTTP clients, or off"),
             .httpHost, .httpCORS,
             .httpDirect, .httpTLS,
-            .value("tls", "DIR", "the folder with the node's certificate (default: no TLS)"),
+            .value("tls", "DIR", "the node's certificate directory, for mTLS (default: no TLS)"),
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
             .value(
                 "plaintext", "accept", "with --tls: also accept connections without TLS, during a migration",
                 choices: ["accept"]),
-            .value("audit", "FILE", "append who got, lost or changed what to this file"),
+            .value("audit", "FILE", "append the audit log to this file"),
             .value("backup-dir", "DIR", "save backups to this directory on a schedule (default: no backups)"),
-            .value("backup-every", "TIME", "the time between backups: 1s to 30d (default 6h)"),
+            .value("backup-every", "TIME", "the time between backups, from 1s to 30d (default 6h)"),
             .value("backup-keep", "N", "how many of its backups the node keeps (default 12)"),
-            .value("election-timeout", "TIME", "500ms to 30s; six round trips, if these exceed 400 ms (default 500ms)"),
-            .value("max-clients", "N", "client connections (default: what memory and open files allow)"),
-            .value("max-clients-per-identity", "N", "client connections of one identity (default: three quarters)"),
+            .value(
+                "election-timeout", "TIME",
+                "500ms to 30s; use six times the round-trip time if that exceeds 400ms (default 500ms)"),
+            .value("max-clients", "N", "maximum client connections (default: what memory and file descriptors allow)"),
+            .value(
+                "max-clients-per-identity", "N",
+                "maximum connections per identity (default: three quarters of --max-clients)"),
             .value(
                 "snapshot-log", "BYTES",
                 "preview: log size between snapshots (default 268435456, less on a small volume)"),
         ],
         summary: "Run one node of a cluster.",
         details: """
-            Run the same line on every machine: leasehold serve --nodes a.example,b.example,c.example --tls DIR. A name is
-            HOST[:PORT[:HTTP_PORT]]. Clients connect to PORT (default 7401), other nodes to PORT+100, and HTTP clients to
-            HTTP_PORT (default PORT+200). When all nodes run, initialize the cluster once with leasehold init. From then
-            on, the cluster adds and removes nodes to match the list, and replaces a node that has lost its data. If the
-            list is in the file of --config, a running node notices changes. leasehold status shows what the cluster
-            does or waits for.
+            Start every node with the same --nodes, and then run leasehold init once. From
+            then on, the cluster adds and removes nodes automatically to match that list.
+            Each name is HOST[:PORT[:HTTP_PORT]]: clients connect to PORT (default 7401),
+            other nodes to PORT+100, and HTTP clients to HTTP_PORT (default PORT+200).
 
-            SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
+            Without --tls, anyone who can connect can do everything, so the node listens
+            only at loopback addresses and unix: sockets unless you add --insecure. To
+            create certificates for mutual TLS (mTLS), use leasehold cert create.
 
-            The node logs to standard error. With -o json, each line is a JSON object with time, level, event and message.
+            Flags can also come from the file in --config, or from variables such as
+            LEASEHOLD_SERVE_LISTEN_PEER for --listen-peer.
 
-            Every flag can also come from the file in --config, or from the environment:
-            --listen-peer is LEASEHOLD_SERVE_LISTEN_PEER. The variables of clients have no effect.
-            The command line takes precedence over the environment, and the environment over the file.
-            An unknown LEASEHOLD_SERVE_ variable is an error. No shell reads the values, so a path cannot begin with ~.
-
-            At its start, a node waits until the machine has its name and its addresses, and its certificate is valid by the
-            clock. With --check, the command fails instead of waiting. A check changes nothing, so you can use it while
-            the node runs.
-
-            The first token of a new cluster comes from the wall clock of the node whose name sorts first, so that it is
-            above the tokens of earlier clusters. No cluster is initialized while that clock is before 2020 or after
-            2106.
-
-            Nodes and clients connect to the names. Behind a port mapping, a name has the outer port, and --listen-client,
-            --listen-peer and --listen-http have the inner ones.
-
-            Without --tls, anyone who can connect can do everything. The node therefore listens only at loopback addresses
-            and unix: sockets, unless --insecure allows others. leasehold cert create makes the certificates. A running node
-            notices new ones within 10 seconds, or at SIGHUP.
-
-            With --audit, the node appends JSON lines to a file. All nodes write the same lines. After renaming the file, send
-            SIGHUP, and the node begins a new one.
-
-            With --backup-dir, the node saves backups from its own data directory. After each success it deletes its
-            backups beyond --backup-keep, oldest first, but never backups of another node or of an earlier cluster.
-
-            The node also serves HTTP clients such as curl, and probes at /livez and /readyz.
-
-            The default timing suits round trips of up to 400 ms between nodes. For 500 ms, start every node with
-            --election-timeout 3s, one node at a time: nodes with different timing work together. A dead leader is then
-            replaced more slowly, and the shortest TTL that the cluster accepts grows to the election timeout.
-
-            After each snapshot the log before it is deleted, except for a quarter of --snapshot-log for nodes that are
-            slightly behind. The data directory needs about twice --snapshot-log plus two snapshots. A small value makes
-            restarts fast; a large one makes snapshots rare.
+            The node logs to standard error, as JSON lines with -o json. SIGTERM starts a
+            graceful shutdown, and SIGHUP reloads the certificates and reopens the audit
+            log.
             """,
         example: """
             leasehold serve --nodes 127.0.0.1:7801 --data /tmp/leasehold-one & sleep 1

@@ -10,10 +10,6 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: [.stale] + Flag.client,
         summary: "Show the members of a service, the oldest first.",
-        details: """
-            The JSON result is a list of members with their values, such as addresses. A service without members is not
-            an error.
-            """,
         prerequisite: "while leasehold dev runs",
         example: """
             leasehold acquire services/web --ttl 60s --capacity unlimited --value 10.0.0.7:80

@@ -8,22 +8,18 @@ extension Subcommand {
         name: "service register",
         parameters: [.required("NAME")],
         flags: [
-            .value("value", "TEXT", "data that others find, such as an address; at most 4 KiB"),
+            .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
             .value("ttl", "TIME", "how long the member is listed after this command has died (default 15s)"),
-            .value("holder", "LABEL", "a label of the member, for people (default HOST:PID)"),
+            .value("holder", "LABEL", "a human-readable label for the member (default HOST:PID)"),
             .value(
                 "replacement-timeout", "TIME",
-                "how long a budget counts a dead member as unavailable, unless another one replaces it (default 10m)"),
+                "how long a budget counts a dead, unreplaced member as unavailable (default 10m)"),
         ] + Flag.client,
         summary: "Keep a member of a service registered until stopped.",
         details: """
-            SIGINT (Ctrl-C) and SIGTERM release the registration, and the command exits with 0. If the registration is
-            lost, for example during an outage longer than the TTL, the member is registered again. The command prints a
-            line with the claim ID for each registration. Use the claim ID to change the value with leasehold update,
-            and to name the member that a budget takes down.
-
-            leasehold service members lists the members, and leasehold watch shows changes. With --budget-of, leasehold
-            acquire and leasehold run limit how many members are unavailable at the same time.
+            Prints the claim ID of the registration, and registers again if the registration
+            is lost. On SIGINT or SIGTERM, the command deregisters the member and exits with
+            0.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -34,7 +30,7 @@ extension Subcommand {
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         guard let value = arguments.bytes("value") else {
-            throw CommandError(.usage, "--value is missing: the data that others find, such as an address")
+            throw CommandError(.usage, "--value is missing: the data that others can read, such as an address")
         }
         let replacementTimeout = try arguments.duration("replacement-timeout") ?? .seconds(600)
         guard replacementTimeout <= Limits.ttl.upperBound else {

@@ -9,22 +9,18 @@ extension Subcommand {
         name: "node health",
         parameters: [.optional("ADDRESS")],
         flags: [
-            .boolean("ready", "also exit with 69 unless the node is ready, and say why it is not"),
+            .boolean("ready", "check readiness too, and exit with 69 if the node is not ready"),
             .value("timeout", "TIME", "give up after this long (default 800ms)"), .tls,
             .credentialFile,
         ],
-        summary: "Check that a node is alive, or that it is ready.",
+        summary: "Probe the liveness or readiness of a node.",
         details: """
-            Asks only the node whose clients connect at ADDRESS (default 127.0.0.1:7401) and ignores LEASEHOLD_ENDPOINTS. It
-            answers within a second, whatever state the rest of the cluster is in.
+            Asks only the node at the client address ADDRESS (default 127.0.0.1:7401), and
+            ignores LEASEHOLD_ENDPOINTS.
 
-            A node is ready if it is a voter that has caught up, and has completed a round trip with the leader within 2s.
-            A leader needs a round trip with a majority. /readyz of the node gives the same answer.
-
-            A node that is still reading its data directory does not answer: delay the first probe, or tolerate some
-            failures.
-            Restart a node only if it is not alive: a node without a quorum is alive and must keep running. Use --ready
-            to decide whether the node gets traffic and, in a rolling restart, whether the next node may be stopped.
+            Restart a node only if it is not alive, because a node without a quorum must
+            keep running. Use --ready to decide whether the node gets traffic, and whether a
+            rolling restart may continue.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold node health 127.0.0.1:7401 --ready"

@@ -14,17 +14,9 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Show the nodes, and the cause of each problem.",
         details: """
-            Asks each node about itself and its peers. One node that answers is enough, for example through a port-forward.
-
-            With --wide, nodes with the same applied index must have the same digest. A clock is "fast" or "slow" if it
-            demonstrably runs at another rate than those of a majority. Level is the command level in force. If a node
-            supports a higher level, both are shown, separated by a slash. Timing is the heartbeat interval and the
-            election timeout.
-
-            The command fails with no_quorum if the cluster has no leader, and with unhealthy if it cannot grant leases
-            for another reason, such as full disks. The planned quarantine after a restore does not make the command
-            fail. With --check, it fails with unhealthy for any other problem too. To probe a single node, for example
-            in a container, use leasehold node health.
+            One reachable node is enough, for example through a port-forward. Exits with 69
+            if the cluster cannot grant leases, except during the planned quarantine after a
+            restore. To probe a single node, use leasehold node health.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold status --endpoints 127.0.0.1:7401"

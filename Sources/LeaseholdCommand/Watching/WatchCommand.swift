@@ -14,23 +14,20 @@ extension Subcommand {
         flags: [
             .boolean("exact", "watch only the lease with exactly this name"),
             .boolean(
-                "holders", "show all holders of the lease with exactly this name, at first and after each change"),
+                "holders", "show all holders of exactly this lease, initially and after each change"),
             .boolean("records", "show changes of records instead of claims"),
             .boolean("wide", "with --records: show the contents too"),
-            .value("after", "POSITION", "continue after the position of a line or the index of a read (default now)"),
+            .value("after", "POSITION", "resume after an event's position or a read's index (default now)"),
             .value("count", "N", "exit after N lines (default never)"),
         ] + Flag.client,
         summary: "Show events of the leases whose names start with PREFIX.",
         details: """
-            Prints one line per event: granted, updated, queued, or why a claim ended. Events are complete, in order and
-            without duplicates, even after failovers and restarts of nodes. If older events have been discarded, the
-            line resync_required says so: run leasehold list for the current state. All events after that line's
-            position follow.
+            Prints each event once and in order, even across failovers. If older events have
+            been discarded, the watch reports resync_required; run leasehold list to get the
+            current state.
 
-            With --holders, each line lists the holders and their values: the oldest first, and at most 1000.
-
-            --timeout limits only the start. Then the watch waits through outages without a message: leasehold status
-            shows whether the cluster has a leader.
+            --timeout limits only the start. After that, the watch waits silently through
+            outages.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/watched --ttl 1s\nleasehold watch jobs/watched --after 1 --count 2"

@@ -231,7 +231,7 @@ package struct RestoredNode {
         let others =
             backup.machine.settings.automation == 0
             ? "The backup has the automation paused. The others join after: leasehold settings set automation on"
-            : "Empty declared nodes join by themselves, and those of the backup's cluster after 30s without a leader."
+            : "Empty declared nodes join automatically. Nodes of the old cluster join after 30s without a leader."
         return "\nStart this node if it is stopped.\n\(others)\n"
             + "Do not start a majority of the old data directories: they would continue the old cluster.\nleasehold status shows the progress.\n"
     }

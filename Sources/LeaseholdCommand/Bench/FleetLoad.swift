@@ -30,7 +30,7 @@ struct FleetLoad: ~Copyable {
         guard plan.connections * 3 <= descriptors else {
             throw CommandError(
                 .usage,
-                "the limit for open files allows \(max(descriptors / 3, 0)) clients: raise ulimit -Hn, or run several "
+                "the file descriptor limit allows \(max(descriptors / 3, 0)) clients: raise ulimit -Hn, or run several "
                     + "benchmarks at once")
         }
         var load: FleetLoad

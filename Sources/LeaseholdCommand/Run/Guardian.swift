@@ -174,19 +174,20 @@ struct Guardian: ~Copyable {
         } else if let stoppedProcesses, !stoppedProcesses.isEmpty {
             let reason =
                 switch state.causeOfShortWait {
-                case .lease: "the lease was lost or revoked"
-                case .stop where state.cutoff == .limit: "one period of the job has passed"
-                case .stop: "a signal, --max-hold or the move of a partition has ended the wait"
-                case .runner: "its leasehold run has ended"
-                case .finished, nil: "the grace period was over"
+                case .lease: ", because the lease was lost or revoked"
+                case .stop where state.cutoff == .limit: ", because one period of the job has passed"
+                case .stop where state.cutoff == .stop: ", because --max-hold was exceeded"
+                // The guardian cannot always tell a signal from --max-hold or a rebalance.
+                case .stop: ""
+                case .runner: ", because its leasehold run has exited"
+                case .finished, nil: ", because the grace period was over"
                 }
             let advice =
                 state.cutoff == nil
                 ? "if such a process must finish, let the command wait for it"
                 : "the work is unfinished, so the run has failed"
-            Runner.warn(
-                "stopped \(printable(stoppedProcesses.joined(separator: ", "))), which the command of \(lease) had "
-                    + "left running, because \(reason); \(advice)")
+            let names = printable(stoppedProcesses.joined(separator: ", "))
+            Runner.warn("terminated \(names) left over from the command of \(lease)\(reason); \(advice)")
         }
     }
 

@@ -131,7 +131,7 @@ def test_work_in_the_session_of_su_is_awaited_but_no_daemon(line, tmp_path):
 def test_job_fails_if_max_hold_ends_the_wait(line, tmp_path):
     runner = start(line, tmp_path, *JOB, "--max-hold", "2s", script=LEAVES_SLEEP)
     assert runner.wait(30) == 124
-    assert "the work is unfinished" in runner.stderr.read()
+    assert "because --max-hold was exceeded; the work is unfinished" in runner.stderr.read()
     check_job_has_failed(line, tmp_path.name)
 
 
@@ -155,14 +155,14 @@ def test_daemon_is_stopped_after_the_wait_and_does_not_fail_a_job(line, tmp_path
     assert identity(daemon)
     (tmp_path / "finish").touch()
     assert runner.wait(30) == 0
-    assert f"stopped sleep ({daemon})" in runner.stderr.read()
+    assert f"terminated sleep ({daemon})" in runner.stderr.read()
     assert line.value(None, "get", tmp_path.name)["last_success"]
 
 
 def test_nothing_is_awaited_after_a_failure(line, tmp_path):
     runner = start(line, tmp_path, *JOB, "--grace", "100ms", script=f"{LEAVES_SLEEP}; exit 3")
     assert runner.wait(30) == 3
-    assert "stopped sleep" in runner.stderr.read()
+    assert "terminated sleep" in runner.stderr.read()
 
 
 def test_nothing_is_awaited_for_a_partition(line, tmp_path):

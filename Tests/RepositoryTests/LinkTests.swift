@@ -22,6 +22,7 @@ struct LinkTests {
         let properties = try Repository.text("Simulation/Reference/Properties.md").lowercased()
         let links = try Self.captures(
             of: #"(\[[^\]]+\]\([^)]+(?:\.swift|Properties\.md))\)"#, in: Repository.text(page))
+        #expect(!links.isEmpty)
         for link in links {
             let parts = link.dropFirst().components(separatedBy: "](")
             guard parts[1].hasSuffix(".swift") else {

@@ -81,16 +81,12 @@ def responses(output):
     return [json.loads(text) for text in re.findall(r"\{.*\}", output)]
 
 
-@pytest.mark.parametrize(
-    ("code", "file"),
-    [
-        (example("hummingbird"), "Tools/examples/server/main.swift"),
-        (example("readme-worker"), "Tools/examples/worker/main.swift"),
-    ],
-    ids=["server", "worker"],
-)
-def test_example_is_part_of_a_tested_file(code, file):
-    assert code in (TOP / file).read_text()
+def test_recipe_for_hummingbird_is_an_excerpt_of_the_tested_server():
+    assert example("hummingbird") in (TOP / "Tools/examples/server/main.swift").read_text()
+
+
+def test_readme_shows_the_whole_tested_worker():
+    assert example("readme-worker") == (TOP / "Tools/examples/worker/main.swift").read_text()
 
 
 @runs("lock", "lock-occupy")

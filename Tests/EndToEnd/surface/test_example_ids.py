@@ -1,9 +1,10 @@
 """Every example of the documentation has a test. This reads the tests as text, because CI does not run the nightly ones."""
 
 import ast
+import re
 
-from harness.examples import all_examples, parse
-from harness.paths import TESTS
+from harness.examples import MANUAL, all_examples, examples_on, parse
+from harness.paths import TESTS, TOP
 
 #: The examples that no test runs as printed, with the reason.
 NOT_RUN = {
@@ -21,6 +22,8 @@ NOT_RUN = {
 #: test_help_examples.py runs the examples of the help, from which this page is generated.
 GENERATED = "Tools/manual/reference/commands.md"
 OUTPUT = ("json", "text")
+#: The pages that use the lease of another page on purpose.
+REPEATED_LEASES = {"python.md": "jobs/scheduler", "go.md": "orders"}
 
 
 def names_in(source):
@@ -74,3 +77,23 @@ def test_procedure_ends_at_the_next_heading_and_can_contain_examples():
     steps = "\n1. Run:\n   ```sh id=b\n   true\n   ```\n```text\n# comment\n```\n"
     procedure, block, _ = parse(f"<!-- id=a -->{steps}## Next\n", "page")
     assert (procedure.id, procedure.code, block.id, block.code) == ("a", steps, "b", "true\n")
+
+
+def lease_names(text):
+    """The names that commands, requests and calls acquire. A numbered lease counts as its group."""
+    verbs = "(?:with)?lease|acquire|lead|run_?job|run_?partitions|register"
+    start = rf'leasehold (?:acquire|run) |\) acquire |name\\?": \\?"|\.(?:{verbs})\(\s*(?:[\w.()]+, )?f?"'
+    return {re.sub(r"/(\d*|workers)$", "", name) for name in re.findall(rf"(?i)(?:{start})([a-z][\w/-]*)", text)}
+
+
+def test_examples_of_different_pages_use_different_leases():
+    """Otherwise a reader meets a lease that an earlier example has left held, or a job that it has done."""
+    suggested = lease_names((TOP / "Sources/LeaseholdCommand/Dev/DevCluster.swift").read_text())
+    assert "jobs/nightly" in suggested
+    owners = dict.fromkeys(suggested, "leasehold dev")
+    for page in (TOP / "README.md", *sorted(MANUAL.rglob("*.md"))):
+        # Deployments have clusters of their own. The other two pages show the program's help and the error `held`.
+        if page.parent.name != "deploy" and page.name not in ("commands.md", "error-codes.md"):
+            code = "".join(each.code for each in examples_on(page) if each.language not in ("json", "markdown"))
+            for name in lease_names(code) - {REPEATED_LEASES.get(page.name)}:
+                assert owners.setdefault(name, page) == page, name

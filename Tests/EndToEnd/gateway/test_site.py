@@ -20,6 +20,15 @@ SEARCHES = {
     "connection refused": "operate/troubleshooting.html",
     "network partition": "operate/troubleshooting.html",
     "split brain": "use/guarantees.html",
+    "keepalive": "faq.html",
+    "heartbeat": "faq.html",
+    "hardware requirements": "deploy/sizing.html",
+    "compaction": "deploy/sizing.html",
+    "helm chart": "deploy/kubernetes.html",
+    "try lock": "use/locks.html",
+    "multiple locks": "use/locks.html",
+    "unit test mock": "clients/libraries.html",
+    "max value size": "reference/limits.html",
 }
 #: For each library, the pages to open from its reference, and words that the last one must show.
 REFERENCES = {

@@ -14,8 +14,9 @@ INTRODUCTION = f"""# Commands
 
 <!-- This page is generated. To update it: {UPDATE} -->
 
-Look up a command of `leasehold`. This is the text of `leasehold COMMAND --help`. See also [Exit codes](error-codes.md#exit-codes),
-[JSON output](json-output.md) and [Configuration](configuration.md). Most examples need a running `leasehold dev`."""
+Look up a command of `leasehold`. This is the text of `leasehold COMMAND --help`. See also
+[Exit codes](error-codes.md#exit-codes), [JSON output](json-output.md) and [Configuration](configuration.md).
+Most examples need a running `leasehold dev`."""
 COMMON_FLAGS = ("--endpoints", "--timeout", "--tls", "--credential-file", "--output", "--help")
 
 

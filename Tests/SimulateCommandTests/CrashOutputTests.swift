@@ -36,6 +36,13 @@ final class CrashOutputTests: XCTestCase {
             "LeaseholdClientCore/RequestTable.swift:9: Assertion failed: only a ready request is sent")
     }
 
+    func testMessageIsKeptBeforeFramesOfAnotherFormat() {
+        let message = "A.swift:9: Assertion failed: only a ready request is sent"
+        let frames = (0..<20).map { "\($0)   simulate   0x00005600a274b29f <unavailable> + 13894303" }
+        let text = (["seed 1 profile swarm", message] + frames).joined(separator: "\n")
+        XCTAssertEqual(CrashOutput.summarize(text), [message] + frames.prefix(9))
+    }
+
     func testLastLinesAreKeptWithoutBacktrace() {
         let lines = (1...50).map { "line \($0)" }
         XCTAssertEqual(CrashOutput.summarize(lines.joined(separator: "\n")), Array(lines.suffix(10)))

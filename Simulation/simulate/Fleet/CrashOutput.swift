@@ -10,7 +10,11 @@ package enum CrashOutput {
         let lines = text.split(separator: "\n").map { String($0.drop { $0 == " " }) }.filter { !$0.isEmpty }
         let messages = lines.filter { isTrapMessage($0) || $0.hasPrefix("*** Program crashed") }
         let frames = lines.compactMap(frame)
-        guard !frames.isEmpty else { return Array(lines.suffix(most)) }
+        guard !frames.isEmpty else {
+            // A statically linked program has no backtracer, and follows the message with frames in another format.
+            guard let trap = lines.lastIndex(where: isTrapMessage) else { return Array(lines.suffix(most)) }
+            return Array(lines[trap...].prefix(most))
+        }
         return Array((messages.suffix(2) + frames).prefix(most))
     }
 

@@ -8,7 +8,8 @@ import LeaseholdClientCore
 final class SimulatedRunner: CoreProcess {
     private enum Phase: Equatable {
         case acquireDue(at: MonotonicTime)
-        case acquiring, running, releaseDue
+        case acquiring(RequestHandle)
+        case running, releaseDue
         case releasing(RequestHandle)
         case exiting
     }
@@ -66,13 +67,12 @@ final class SimulatedRunner: CoreProcess {
         if phase == .releaseDue { phase = .releasing(try core.release(claim, timeout: ttl, now: now)) }
         guard case .acquireDue(let time) = phase, time <= now else { return }
         let acquire = Acquire(name: Self.leaseName, holder: label, ttl: ttl, wait: .forever)
-        _ = try core.acquire(acquire, isManaged: true, now: now)
-        phase = .acquiring
+        phase = .acquiring(try core.acquire(acquire, isManaged: true, now: now))
     }
 
     override func handleEffect(_ effect: ClientEffect, _ now: MonotonicTime, _ world: World) {
         switch (phase, effect) {
-        case (.acquiring, .completed(_, let result)):
+        case (.acquiring(let acquire), .completed(let request, let result)) where request == acquire:
             if case .done(.acquired(let acquired)) = result,
                 case .held(_, let lease) = AcquireOutcome(acquired, in: core)
             {

@@ -242,6 +242,8 @@ class BaseClient:
 
 def put_record_call(name: str, content: str | bytes, version: int | None, ttl: float | None) -> calls.Call[int]:
     """Checks the arguments of `put_record`."""
+    if version == 0:
+        raise ValueError("version must be at least 1; to create a record, pass version=None")
     return calls.put_record(
         check_text(name, "name"),
         check_bytes(content, "content"),

@@ -449,6 +449,10 @@ class ErrorTests(ClientTest):
             with self.assertRaisesRegex((TypeError, ValueError), f"^{next(iter(options))} ", msg=ascii(options)):
                 self.client.lease("a", **options)
 
+    def test_version_zero_says_how_to_create_a_record(self):
+        with self.assertRaisesRegex(ValueError, "pass version=None"):
+            self.client.put_record("a", "content", version=0)
+
     def test_unusable_credentials_are_named(self):
         with tempfile.TemporaryDirectory() as folder:
             credential = pathlib.Path(folder, "credential")

@@ -44,7 +44,7 @@ final class RuleFileTests: XCTestCase {
     func testMistakesAreExplained() {
         let cases: [(text: String, words: String)] = [
             ("client/a", "line 1: a rule needs"),
-            ("# x\nclient/a write x", "line 2: a right is read, hold, manage or backup"),
+            ("# x\nclient/a write x", "line 2: a permission is read, hold, manage or backup"),
             ("client/*a hold", "* only at its end"), ("worker hold jobs/", "did you mean client/worker?"),
             ("client/a hold jobs/   # billing", "line 1: a comment needs a line of its own"),
             ("client/a hold jobs/\t# billing", "a comment needs"), ("client/a hold # all", "a comment needs"),

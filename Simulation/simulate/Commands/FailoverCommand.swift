@@ -8,7 +8,7 @@ extension Subcommand {
         flags: [
             .value("clients", "N", "number of clients (default 10000)"),
             .value("nodes", "N", "3 or 5 (default 3)"),
-            .value("cpu", "PERCENT", "processor time of each node, in percent of one core (default 50)"),
+            .value("cpu", "PERCENT", "CPU time of each node, in percent of one core (default 50)"),
             .value("ttl", "TIME", "TTL of the leases (default 15s)"),
             .boolean("plaintext", "clients do not use TLS"),
             .value("kills", "N", "how often the leader is killed (default 3)"),

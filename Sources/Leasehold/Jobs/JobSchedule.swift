@@ -98,7 +98,7 @@ package enum JobSchedule {
         throw .refused(
             .argumentInvalid(
                 "the time zone '\(printable(name))' cannot be read from \(folder): use a name such as UTC or "
-                    + "Europe/Berlin, with its capitals; if the folder is missing, install tzdata"))
+                    + "Europe/Berlin, with its capitals; if the directory is missing, install tzdata"))
     }
 }
 

@@ -97,7 +97,7 @@ package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
             case .otherCluster: "give the endpoints of one cluster, and see leasehold status"
             case .incompatible: "upgrade the older side"
             case .tlsNotEnabled: "remove LEASEHOLD_TLS, --tls or the setting tls, or start the nodes with --tls DIR"
-            case .tlsRequired: "name a certificate folder in LEASEHOLD_TLS, --tls DIR or the setting tls"
+            case .tlsRequired: "name a certificate directory in LEASEHOLD_TLS, --tls DIR or the setting tls"
             case .notReady, .untrusted, .unauthenticated, .noQuorum: ""
             }
         }

@@ -57,7 +57,7 @@ package struct AffectedHolders: Sendable {
         let more = count > holders.count ? " and \(count - holders.count) others" : ""
         return CommandError(
             .forceRequired,
-            "nothing was done: these live holders would lose the right to their leases: "
+            "nothing was done: these live holders would lose the permission for their leases: "
                 + "\(list.joined(separator: ", "))\(more); add rules for them, or use rule set --force",
             details: [
                 ("holder_count", .number(count)),

@@ -21,7 +21,7 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals
         guard words.count < 3 || !words[2].isEmpty else {
-            throw CommandError(.usage, "PREFIX is empty; is a variable unset? For a right to all leases, leave it out")
+            throw CommandError(.usage, "PREFIX is empty; is a variable unset? To cover all leases, leave it out")
         }
         let rule = try parseRule(identity: words[0], right: words[1], prefix: words.count > 2 ? words[2] : "")
         var session = try ClientSession(arguments)
@@ -86,7 +86,7 @@ extension Subcommand {
             guard !file.isUnexpectedlyEmpty(replacing: current) else {
                 throw CommandError(
                     .forceRequired,
-                    "nothing was done: \(path) contains no rules, so all clients would lose their rights; if you want "
+                    "nothing was done: \(path) contains no rules, so all clients would lose their permissions; if you want "
                         + "that, use --force")
             }
             try session.requireNoLosses(from: current, to: file.rules)
@@ -169,7 +169,7 @@ extension Subcommand {
         if before.hasBlocked(identity) {
             arguments.output.warnOfNoChange("\(identity) was already blocked")
         } else if !before.givesAnyRight(to: Array(identity.utf8)) {
-            arguments.output.warn("\(identity) had no rights; compare its spelling with leasehold rule list")
+            arguments.output.warn("\(identity) had no permissions; compare its spelling with leasehold rule list")
         }
         let index = try session.get(identity, stale: false).metadata.index
         let credentials = try session.readCredentials().filter { $0.creator == identity }.map(\.id.description)
@@ -263,7 +263,7 @@ extension ClientSession {
         return rights
     }
 
-    /// Throws if live holders would lose the right to their leases by these rules.
+    /// Throws if live holders would lose the permission for their leases by these rules.
     fileprivate mutating func requireNoLosses(
         from current: ClusterRights, to rules: [RightsRule]
     ) throws(CommandError) {

@@ -5,7 +5,7 @@ package import LeaseholdBase
 /// Parses a right that rules can grant.
 package func parseRight(_ text: String) throws(CommandError) -> Right {
     guard let right = Right.allCases.first(where: { $0.name == text && $0 != .administer }) else {
-        throw CommandError(.usage, "a right is read, hold, manage or backup, not '\(text)'")
+        throw CommandError(.usage, "a permission is read, hold, manage or backup, not '\(text)'")
     }
     return right
 }
@@ -99,7 +99,7 @@ package struct RuleFile: Hashable, Sendable {
             let location = "\(path), line \(number + 1)"
             guard words.count > 1 else {
                 throw CommandError(
-                    .usage, "\(location): a rule needs an identity, a right and the beginning of the lease names")
+                    .usage, "\(location): a rule needs an identity, a permission and a prefix of lease names")
             }
             let prefix = words.count > 2 ? words[2] : ""
             do { rules.append(try parseRule(identity: identity, right: words[1], prefix: prefix)) } catch {
@@ -148,7 +148,7 @@ extension ClusterRights {
     /// The same text as in a rights file.
     package var text: String {
         "# version \(version) of the rules; leasehold rule set refuses this file if they have changed since\n"
-            + (rules.isEmpty ? "# without rules, clients with TLS have no rights\n" : "") + list
+            + (rules.isEmpty ? "# without rules, clients with TLS have no permissions\n" : "") + list
     }
 
     /// The rules and blocks, in the form of a file.

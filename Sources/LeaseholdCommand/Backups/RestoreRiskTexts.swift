@@ -44,7 +44,7 @@ struct RestoreRiskTexts {
         let advice =
             difference == .newer
             ? "To restore the newer data, \(replacement(by: previousFolder))."
-            : "To keep it, move that folder to a safe place first."
+            : "To keep it, move that directory to a safe place first."
         return "\(comparison(previousFolder, contents, difference)) The data in \(previousFolder) would be deleted. "
             + advice
     }

@@ -58,7 +58,7 @@ package struct RestoredNode {
             throw CommandError(
                 .tlsRequired,
                 "\(path) was not restored: its clients need rules, and without TLS nobody is an administrator who "
-                    + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
+                    + "could change them; use --tls DIR with the node's certificate directory, or leave out the rules "
                     + "with --drop rules")
         }
         let itself = ExpectedNode(peerAddress: node.peerAddress)
@@ -184,7 +184,7 @@ package struct RestoredNode {
         let list =
             plan.rights.areRestricted
             ? "These rules and blocks apply in the new cluster:\n\(plan.rights.list)"
-            : "There are no rules and no blocks in the new cluster. With TLS, clients have no rights.\n"
+            : "There are no rules and no blocks in the new cluster. With TLS, clients have no permissions.\n"
         let lines = credentials.map { "\($0.id) \($0.identity) \"\(printable($0.note))\"\n" }
         let secrets = lines.isEmpty ? "" : "These credentials are valid in the new cluster:\n\(lines.joined())"
         return "\n\(list)\(secrets)Changes, blocks and revocations after the backup are lost: repeat them with "

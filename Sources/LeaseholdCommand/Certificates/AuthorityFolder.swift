@@ -25,7 +25,7 @@ package struct AuthorityFolder: Sendable {
         guard (try? FileSystem.kind(of: key)) == .file else {
             throw CommandError(
                 .certificateInvalid,
-                "\(key) does not exist: this command needs the folder that leasehold cert create has made, with the key "
+                "\(key) does not exist: this command needs the directory that leasehold cert create has made, with the key "
                     + "of the CA")
         }
     }

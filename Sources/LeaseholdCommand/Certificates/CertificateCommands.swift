@@ -18,19 +18,19 @@ private enum Reminder {
         """
     static let afterRenewal = """
 
-        Copy each folder to its machine, including the folders of clients and administrators.
+        Copy each directory to its machine, including those of clients and administrators.
         Then wait until every node has logged certificate_loaded.
         If you are replacing the CA, finish with leasehold cert drop-old-ca.
 
         """
     static let afterAddedAuthority = """
-        1. Copy each folder to its machine, and wait until every node has logged certificate_loaded.
+        1. Copy each directory to its machine, and wait until every node has logged certificate_loaded.
         2. Copy ca.crt to clients with credentials, Prometheus, proxies and load balancers.
-        3. Run leasehold cert renew with this folder.
+        3. Run leasehold cert renew with this directory.
 
         """
     static let afterDroppedAuthority = """
-        1. Copy each folder to its machine.
+        1. Copy each directory to its machine.
         2. Copy ca.crt to clients with credentials, Prometheus, proxies and load balancers.
 
         """

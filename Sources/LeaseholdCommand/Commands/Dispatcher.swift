@@ -117,7 +117,7 @@ package struct Dispatcher: Sendable {
     /// Makes `--tls` the identity of this process, and reports problems with it before anything else happens.
     private static func useCertificate(_ arguments: Arguments) throws(CommandError) {
         if let folder = arguments.text("tls") {
-            guard !folder.isEmpty else { throw CommandError(.usage, "--tls needs a folder") }
+            guard !folder.isEmpty else { throw CommandError(.usage, "--tls needs a directory") }
             CurrentProcess.setEnvironment(DialCertificates.variable, folder)
         }
         do throws(TLSError) {

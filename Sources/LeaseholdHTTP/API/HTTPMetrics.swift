@@ -14,7 +14,7 @@ package struct HTTPMetrics: Sendable {
     }
 
     package func write(to page: inout MetricsPage) {
-        page.addGauge("leasehold_build_info", "The version of the program.", 1, label: ("version", version))
+        page.addGauge("leasehold_build_info", "The version of the binary.", 1, label: ("version", version))
         page.addCounters(
             "leasehold_http_requests_total", "Responses to HTTP requests by status.", by: "code",
             zip(HTTPStatus.allCases, responses).map { ("\($0.rawValue)", $1) })

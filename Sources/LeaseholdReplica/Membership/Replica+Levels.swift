@@ -66,7 +66,7 @@ extension CommandLevels {
     /// Why a node that supports levels up to `supported` cannot be a member, if so.
     func conflict(with supported: UInt64, of node: NodeID) -> String? {
         guard supported < active else { return nil }
-        return "the commands of this cluster have level \(active), and the program of node \(node) understands levels "
+        return "the commands of this cluster have level \(active), and the binary of node \(node) understands levels "
             + "up to \(supported): start a later version of it there"
     }
 }

@@ -118,7 +118,7 @@ package struct Server: ~Copyable {
         var configuration = configuration
         configuration.replica.maxClientConnections = maxClients
         if maxClients == openableClients, maxClients < configuration.maxClients ?? ReplicaLimits.clientConnections {
-            configuration.replica.clientLimitSource = "its limit on open files (ulimit -n, LimitNOFILE)"
+            configuration.replica.clientLimitSource = "its limit on file descriptors (ulimit -n, LimitNOFILE)"
             // That share was chosen for a higher limit.
             if configuration.replica.maxConnectionsPerIdentity ?? 0 > ReplicaLimits.defaultShare(of: maxClients) {
                 configuration.replica.maxConnectionsPerIdentity = nil
@@ -156,7 +156,7 @@ package struct Server: ~Copyable {
                         + "\(configuration.peerEndpoint) data \(configuration.directory)\(tlsNote(certificates))"))
             if openableClients < configuration.maxClients ?? usualClients {
                 let message =
-                    "at most \(maxClients) clients can connect, because the limit for open files is too low; "
+                    "at most \(maxClients) clients can connect, because the limit on file descriptors is too low; "
                     + "raise LimitNOFILE, or ulimit -n"
                 server.log.write(LogLine(.warning, "few_descriptors", message))
             }

@@ -165,7 +165,7 @@ package struct CertificateStore: Sendable {
             "leasehold_certificate_lifetime_seconds", "The whole lifetime of the certificate in use.", by: "folder",
             watches.map { ($0, UInt64(clamping: $1.validity.lifetimeSeconds)) })
         page.addGauges(
-            "leasehold_certificate_invalid", "Whether the folder contains files that are not used.", by: "folder",
+            "leasehold_certificate_invalid", "Whether the directory contains files that are not used.", by: "folder",
             watches.map { ($0, $1.rejection == nil ? 0 : 1) })
     }
 }

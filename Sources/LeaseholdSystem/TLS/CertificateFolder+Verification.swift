@@ -139,6 +139,6 @@ extension CertificateFolder {
                 + "says \(calendarTime(now)) UTC; "
                 + (own.validFrom > now
                     ? "set the clock"
-                    : "if that is right, renew it with leasehold cert renew, and copy the folder here"))
+                    : "if that is right, renew it with leasehold cert renew, and copy the directory here"))
     }
 }

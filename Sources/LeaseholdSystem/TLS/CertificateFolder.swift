@@ -85,7 +85,7 @@ package struct CertificateFolder: Hashable, Sendable {
         let others = identities(in: parent).joined(separator: ", ")
         return .invalidFile(
             path: "\(path)/\(authoritiesName)",
-            reason: "the folder does not exist" + (others.isEmpty ? "" : "; in \(parent) there are \(others)"))
+            reason: "the directory does not exist" + (others.isEmpty ? "" : "; in \(parent) there are \(others)"))
     }
 
     /// Reads a PEM file. Bytes beyond ASCII are dropped: they can only be comments or byte order marks, and OpenSSL

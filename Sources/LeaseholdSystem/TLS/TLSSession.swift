@@ -188,7 +188,7 @@ package import LeaseholdBase
             guard Self.unknownIssuerErrors.contains(Int(error)) else { return .untrusted(reason) }
             return .untrusted(
                 "no CA in the ca.crt of this side has signed its certificate (\(reason)), so the address or the "
-                    + "certificate folder may belong to another cluster")
+                    + "certificate directory may belong to another cluster")
         }
         return alert >= 0 ? .refused(reason) : .violation(reason)
     }

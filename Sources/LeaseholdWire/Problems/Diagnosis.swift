@@ -126,7 +126,7 @@ package struct Diagnosis: Sendable {
             let isOverloaded = conditions.contains { $0.node == member.node && $0.has(.overloaded) }
             return Problem(
                 .nodeUnreachable, "no status from \(member.clientAddress): \(error.text)",
-                next: isOverloaded ? "it is overloaded; give it more processor time" : error.nextStep)
+                next: isOverloaded ? "it is overloaded; give it more CPU" : error.nextStep)
         }
         let error = Self.mostSpecific(failing.compactMap { $0.link(to: member.node)?.error })
         let names = (failing.count == 1 ? "node " : "nodes ") + failing.map { "\($0.node)" }.joined(separator: ", ")

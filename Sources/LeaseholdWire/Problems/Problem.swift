@@ -97,19 +97,19 @@ extension PortLoad {
         case .renewals: problemWithRenewals(at: port)
         case .handshakes:
             Problem(
-                .overloaded, "it lacks processor time for the TLS handshakes at its \(port)",
-                next: "give it more processor time, or start clients more slowly, and restart no node meanwhile")
+                .overloaded, "it lacks CPU time for the TLS handshakes at its \(port)",
+                next: "give it more CPU, or start clients more slowly, and restart no node meanwhile")
         case .otherRequests:
             Problem(
-                .overloaded, "it lacks processor time for the requests at its \(port), and serves holders first",
-                next: "give it more processor time, or find the clients that send so many")
+                .overloaded, "it lacks CPU time for the requests at its \(port), and serves holders first",
+                next: "give it more CPU, or find the clients that send so many")
         case nil: nil
         }
     }
 
     private func problemWithRenewals(at port: String) -> Problem {
-        let shortage = "it lacks processor time for the renewals at its \(port)"
-        let remedy = "give it more processor time, or use longer TTLs or fewer clients"
+        let shortage = "it lacks CPU time for the renewals at its \(port)"
+        let remedy = "give it more CPU, or use longer TTLs or fewer clients"
         return switch cause {
         case .severalIdentities, .identity(.anonymous):
             Problem(.overloaded, "\(shortage), and refuses new claims", next: remedy)
@@ -120,7 +120,7 @@ extension PortLoad {
         case .otherInput:
             Problem(
                 .overloaded, "\(shortage), because their connections carry much other input",
-                next: "find the clients that send so much, or give it more processor time")
+                next: "find the clients that send so much, or give it more CPU")
         }
     }
 }

@@ -158,7 +158,7 @@ def test_command_without_an_effect_warns_and_succeeds(stage):
         assert "nothing has changed" in warning(command), command
     for command in ("node transfer-leader 1", "node promote 1", "record delete absent --if-version 0"):
         assert "nothing has changed" in warning(command), command
-    assert "had no rights" in warning("rule block client/misspelled")
+    assert "had no permissions" in warning("rule block client/misspelled")
     assert "is blocked" in warning("rule add client/misspelled hold")
     for command in ("quota set jobs/* 5", "rule add client/app hold jobs/*"):
         assert "not a pattern" in warning(command), command

@@ -63,9 +63,9 @@ final class CertificateIdentityTests: XCTestCase {
         }
         try FileSystem.writeAll([], to: "\(certs)/ca.crt")
         for (path, words) in [
-            ("\(certs)/admin-anna/", "the folder does not exist; in \(certs) there are admin-ana, node-1"),
+            ("\(certs)/admin-anna/", "the directory does not exist; in \(certs) there are admin-ana, node-1"),
             (certs, "use one of the identities in \(certs): \(certs)/admin-ana, \(certs)/node-1"),
-            (directory.path + "/other", "the folder does not exist"),
+            (directory.path + "/other", "the directory does not exist"),
         ] {
             let error = assertThrows(TLSError.self) { try CertificateFolder(path, needsCertificate: false) }
             XCTAssertEqual(error?.description.hasSuffix(words), true, "\(String(describing: error))")

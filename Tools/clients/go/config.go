@@ -184,7 +184,7 @@ func parseEndpoint(address string, hasTLSFolder bool) (*url.URL, error) {
 		return nil, newError(ErrUsage, "the HTTP port of %s is above %d; give another one", u, maxPort)
 	}
 	if hasTLSFolder && u.Scheme == "http" {
-		return nil, newError(ErrUsage, "the endpoint %s would send plain text, although there is a TLS folder; "+
+		return nil, newError(ErrUsage, "the endpoint %s would send plain text, although there is a TLS directory; "+
 			"use https://, or set neither LEASEHOLD_TLS nor Config.TLSFolder", u)
 	}
 	return u, nil

@@ -271,7 +271,7 @@ func (e *endpoint) schemeAdvice(scheme string) string {
 
 // tlsRequiredError takes a format for the address.
 func (e *endpoint) tlsRequiredError(format string) *Error {
-	return newError(ErrTLSRequired, format+"; %sset LEASEHOLD_TLS to a folder with ca.crt", e.url.Host, e.schemeAdvice("https"))
+	return newError(ErrTLSRequired, format+"; %sset LEASEHOLD_TLS to a directory with ca.crt", e.url.Host, e.schemeAdvice("https"))
 }
 
 func (e *endpoint) wrongPortError() *Error {

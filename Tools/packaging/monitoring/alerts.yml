@@ -45,8 +45,8 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A node or a gateway lacks processor time for its clients."
-          description: "leasehold status names the node, and the work that it cannot keep up with. Give it more processor time, or use longer TTLs. Restart no node meanwhile."
+          summary: "A node or a gateway lacks CPU time for its clients."
+          description: "leasehold status names the node, and the work that it cannot keep up with. Give it more CPU, or use longer TTLs. Restart no node meanwhile."
       # The next three use the view of the leader. Without one, LeaseholdOutage fires.
       - alert: LeaseholdLowFailureTolerance
         expr: >-
@@ -174,7 +174,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate in --{{ $labels.folder }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
-          description: "Run leasehold cert renew and copy the folder to the node, or check the tool that renews it."
+          description: "Run leasehold cert renew and copy the directory to the node, or check the tool that renews it."
       - alert: LeaseholdClientAuthExpires
         # A scheduled job connects only briefly.
         expr: max by (job) (max_over_time(leasehold_problems{code="client_auth_expires"}[1h])) > 0

@@ -2,7 +2,7 @@
 
     lease.py ENDPOINTS NAME TTL
 
-LEASEHOLD_TLS can name a certificate folder.
+LEASEHOLD_TLS can name a certificate directory.
 """
 
 import os

@@ -61,7 +61,7 @@ func StartProgram(t testing.TB, program string) *Server {
 	}
 	if err != nil {
 		t.Fatalf("cannot start the Leasehold server: %v; install it with \"pipx install leasehold-server\" or as the manual's "+
-			"page Installation says, and add its folder to PATH", err)
+			"page Installation says, and add its directory to PATH", err)
 	}
 
 	var ready struct {

@@ -56,7 +56,7 @@ def find_endpoints(
     for endpoint in found:
         if has_tls and not endpoint.is_encrypted:
             raise ValueError(
-                f"{endpoint} is not encrypted, although `tls` or LEASEHOLD_TLS names a folder; use https://"
+                f"{endpoint} is not encrypted, although `tls` or LEASEHOLD_TLS names a directory; use https://"
             )
     return found
 

@@ -521,7 +521,7 @@ def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> Lease
             advice = "check the clock of this machine, or run leasehold cert renew for the node"
             return LeaseholdError("untrusted_node", f"{message}; {advice}")
         message = f"the certificate of {endpoint} is not trusted: {failure.verify_message}"
-        return LeaseholdError("untrusted_node", f"{message}; check ca.crt in the folder of LEASEHOLD_TLS or `tls`")
+        return LeaseholdError("untrusted_node", f"{message}; check ca.crt in the directory of LEASEHOLD_TLS or `tls`")
     if isinstance(failure, ssl.SSLError):
         reason = str(getattr(failure, "reason", ""))
         if reason in _PLAINTEXT_REASONS:

@@ -49,7 +49,7 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
     return url;
   });
   const plain = endpoints.find((url) => url.protocol === "http:");
-  if (tls && plain) throw new TypeError(`${plain} would not use the TLS folder; use https://, or name no TLS folder`);
+  if (tls && plain) throw new TypeError(`${plain} would not use the TLS directory; use https://, or name no TLS directory`);
   const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
   if (credentialFile && exposed) {
     throw new LeaseholdError(
@@ -79,7 +79,7 @@ function checkVariables(environment: Record<string, string | undefined>): void {
 }
 
 export function tlsAdvice(isURL: boolean): string {
-  return `${isURL ? "use https://, and " : ""}set LEASEHOLD_TLS to a certificate folder`;
+  return `${isURL ? "use https://, and " : ""}set LEASEHOLD_TLS to a certificate directory`;
 }
 
 interface Address {

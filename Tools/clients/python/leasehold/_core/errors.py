@@ -166,7 +166,7 @@ def pause_error(endpoint: str) -> LeaseholdError:
 
 def tls_advice(is_url: bool) -> str:
     """Says how to turn TLS on, in terms of what the user wrote."""
-    return ("use https://, and " if is_url else "") + "set LEASEHOLD_TLS or `tls` to the folder with ca.crt"
+    return ("use https://, and " if is_url else "") + "set LEASEHOLD_TLS or `tls` to the directory with ca.crt"
 
 
 def http_port_error(url: str) -> LeaseholdError:

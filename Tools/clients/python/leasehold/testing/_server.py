@@ -56,7 +56,7 @@ class Server:
             except OSError as cause:
                 raise RuntimeError(
                     f"cannot run {program}: install the server with `pip install leasehold-server`, "
-                    "or add its folder to PATH"
+                    "or add its directory to PATH"
                 ) from cause
             line = self._read_line()
             try:

@@ -63,7 +63,7 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
     await terminate(child);
     const problem =
       (error as NodeJS.ErrnoException).code === "ENOENT"
-        ? "the program is missing; install it with `pipx install leasehold-server` or as the manual's page Installation says, and add its folder to PATH"
+        ? "the binary is missing; install it with `pipx install leasehold-server` or as the manual's page Installation says, and add its directory to PATH"
         : messageOf(error);
     throw new Error(`cannot start ${program}: ${problem}`, { cause: error });
   }

@@ -115,7 +115,7 @@ extension ModelRun {
             if base.rawValue < index + 1 << 40 { differences.append("the base is too low") }
             index = base.rawValue
         } catch { differences.append("\(error)") }
-        model.restore(from: LogIndex(index), quarantine: isWaived ? .zero : Limits.ttl.upperBound)
+        model.restore(from: LogIndex(index), at: clock, quarantine: isWaived ? .zero : Limits.ttl.upperBound)
         if first.digest != second.digest { differences.append("the digests of restored states differ") }
         coverage.note("restore")
     }

@@ -325,9 +325,10 @@ struct ReferenceModel {
     // MARK: Restoration
 
     /// Turns the state into that of a cluster that was restored from a backup. Its log starts after `base`.
-    mutating func restore(from base: LogIndex, quarantine: Nanoseconds) {
+    mutating func restore(from base: LogIndex, at clock: WallTime, quarantine: Nanoseconds) {
         for claim in claims where claim.grant == nil { endClaim(claim, .restored) }
         index = base
+        wallTime = clock
         restoredThrough = ClaimID(base.rawValue)
         quarantineEnd = quarantine == .zero ? .zero : logTime + quarantine
     }

@@ -308,7 +308,7 @@ def test_leader_in_a_lifespan_hands_over_at_a_loss_and_at_sigterm_and_stops_duri
     assert first.log.read_text().count("leading") == turns, "work of the former leader"
     stop(second)
     wait_for_output(first, "leading", turns + 1)
-    assert site.end_reasons(SCHEDULER) == ["released"] * 2
+    assert site.end_reasons(SCHEDULER) == ["released", "revoked"]
     with paused(site.node.process):
         began = boot_time()
         stop(first)

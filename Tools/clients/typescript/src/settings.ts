@@ -49,7 +49,7 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
     return url;
   });
   const plain = endpoints.find((url) => url.protocol === "http:");
-  if (tls && plain) throw new TypeError(`${plain} would not use the TLS directory; use https://, or name no TLS directory`);
+  if (tls && plain) throw new TypeError(`${plain} would not use the TLS directory; use https://, or name none`);
   const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
   if (credentialFile && exposed) {
     throw new LeaseholdError(

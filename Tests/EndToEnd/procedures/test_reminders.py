@@ -11,7 +11,7 @@ def test_certificate_commands_name_the_next_steps(stage):
     assert "Prometheus" not in line.table("cert", "client", certs, "worker")
     assert "ca.crt to clients with credentials, Prometheus" in line.table("cert", "add-ca", certs)
     renewed = line.table("cert", "renew", certs)
-    assert "folders of clients" in renewed
+    assert "including those of clients" in renewed
     assert "drop-old-ca" in renewed
     assert "ca.crt to clients with credentials, Prometheus" in line.table("cert", "drop-old-ca", certs)
 

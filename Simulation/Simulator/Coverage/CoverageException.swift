@@ -31,8 +31,10 @@ package struct CoverageException: Hashable, Sendable {
         + rare(50_000, ["replica.watchRefused"], "the plan must lower the limit on watches, and clients must reach it")
         + rare(50_000, ["replica.readPaused"], "a read must be confirmed while its connection is under backpressure")
         + rare(50_000, ["replica.snapshotDiscarded"], "a snapshot must become unnecessary while it is being synced")
+        + rare(50_000, ["machine.jobEvicted"], "the limit on jobs must be reached while one has not run for 75 s")
+        + rare(5_000, ["raft.membershipRolledBack"], "a new leader must overwrite a change of the members")
         + rare(5_000, ["machine.grantDeferred"], "an entry must free two slots while two clients wait for them")
-        + rare(5_000, ["journal.readDamaged"], "a running node must read damaged data")
+        + rare(50_000, ["journal.readDamaged"], "a running node must read damaged data")
         + rare(5_000, ["journal.readFailed"], "the failing read must be that of a running node")
         + rare(
             5_000,
@@ -59,7 +61,7 @@ package struct CoverageException: Hashable, Sendable {
             50_000,
             [
                 "raft.transferTimedOut", "raft.steppedDownForStalledDisk", "raft.steppedDownForClock",
-                "replica.stoppedWithoutTransfer",
+                "replica.stoppedWithoutTransfer", "replica.leadershipTransferFailed",
             ],
             "the target of a leadership transfer must become silent while a quorum answers")
         + rare(

@@ -5,6 +5,7 @@ import os
 import random
 import re
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -21,6 +22,14 @@ from harness.stage import Stage  # noqa: E402
 SEED = os.environ.setdefault("END_TO_END_SEED", str(random.getrandbits(32)))
 _open_stages = []
 _lock = os.open(__file__, os.O_RDONLY)
+
+
+def pytest_configure():
+    """Lets the programs under test receive the signals that nohup or a shell's background job ignores."""
+    # A child inherits that a signal is ignored, but it does not inherit a handler.
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, lambda *_: None)
 
 
 def pytest_report_header():

@@ -8,8 +8,8 @@ from harness.deployment import succeed
 from harness.paths import BUILD, TOP
 
 STORED_FORMATS = "Tests/StoredFormats"
-#: Version 0.1.0 has no tag.
-FIRST_RELEASE = "6c917b1a8f07a3693bb8c4aa344f0bd1fc16ea51"
+#: Version 0.2.0, the last release that has no tag.
+UNTAGGED_RELEASE = "b81bf2ba44d3b92bf2a2eb935603eace1f2af768"
 
 
 def git(repository, *words):
@@ -35,7 +35,7 @@ def find_commit(repository):
     is_shallow = git(repository, "rev-parse", "--is-shallow-repository") == "true"
     assert not is_shallow, "the history is incomplete: run git fetch --unshallow --tags"
     tags = releases(repository)
-    return git(repository, "rev-list", "-1", tags[-1]) if tags else FIRST_RELEASE
+    return git(repository, "rev-list", "-1", tags[-1]) if tags else UNTAGGED_RELEASE
 
 
 def checkout():

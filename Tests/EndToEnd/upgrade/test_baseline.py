@@ -3,7 +3,7 @@
 import pytest
 
 from harness import next_version
-from harness.baseline import FIRST_RELEASE, STORED_FORMATS, changed_since_release, find_commit, git
+from harness.baseline import STORED_FORMATS, UNTAGGED_RELEASE, changed_since_release, find_commit, git
 
 SAMPLE = f"{STORED_FORMATS}/0.1.0/data/identity"
 
@@ -25,7 +25,7 @@ def commit(repository, path, text="first"):
 
 def test_baseline_is_the_last_release(repository):
     commit(repository, f"{STORED_FORMATS}/0.2.0/backup")
-    assert find_commit(repository) == FIRST_RELEASE
+    assert find_commit(repository) == UNTAGGED_RELEASE
     commits = {}
     for tag in ("v0.9.0", "v0.10.0", "v0.11.0-rc1", "Tools/clients/go/v0.12.0"):
         commits[tag] = commit(repository, "file", tag)

@@ -10,6 +10,8 @@ from harness.command_line import CommandLine
 from harness.paths import TOP
 
 VERSIONS = sorted(path.name for path in (TOP / STORED_FORMATS).glob("[0-9]*"))
+#: These releases have no tag to compare with, so the test knows the hashes of their folders.
+FROZEN_HASHES = {"0.1.0": "48b9530d7c02ab12432d220b744bc7f427f7a615", "0.2.0": "48c67f44f68f73bb471c21eb01fc9f970eb2b821"}
 
 
 @pytest.mark.skipif(not (TOP / ".git").exists(), reason="needs the history")
@@ -18,10 +20,10 @@ def test_files_of_releases_are_unchanged():
 
 
 @pytest.mark.skipif(not (TOP / ".git").exists(), reason="needs the history")
-def test_files_of_the_first_version_are_frozen():
-    """They are frozen before their tag exists, so the test knows the hash of their folder."""
-    stored = git(TOP, "rev-parse", f"HEAD:{STORED_FORMATS}/0.1.0")
-    assert stored == "48b9530d7c02ab12432d220b744bc7f427f7a615", f"restore the folder, and read {STORED_FORMATS}/README.md"
+@pytest.mark.parametrize("version", FROZEN_HASHES)
+def test_files_of_untagged_releases_are_frozen(version):
+    stored = git(TOP, "rev-parse", f"HEAD:{STORED_FORMATS}/{version}")
+    assert stored == FROZEN_HASHES[version], f"restore the folder, and read {STORED_FORMATS}/README.md"
 
 
 @pytest.mark.parametrize("source", ["data", "backup"])

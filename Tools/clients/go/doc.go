@@ -35,4 +35,4 @@
 package leasehold
 
 // Version is the version of this library.
-const Version = "0.2.0"
+const Version = "0.3.0"

@@ -18,6 +18,10 @@
 // each step that must not run twice. A process can be paused after any check, so also pass the token to the resource
 // that the lease protects. A [LossPolicy] can end the process at the loss.
 //
+// "leasehold revoke --grace" postpones the loss by about that grace minus one TTL. The channel Stopping is closed as
+// soon as the client learns of the revocation, and the context is cancelled after Options.Grace, with the loss as its
+// cause. Check and Save work until the loss. The call fails with [ErrLost] even if the work has returned before it.
+//
 // # When work hangs
 //
 // Work is overdue if it has not returned 1 s after the end of its grace, or 10 s after an orderly stop without a grace.

@@ -207,7 +207,7 @@ var lossDescriptions = map[string]string{
 	"process_paused":  "the process was paused, and could not renew it in time",
 	"expired":         "the cluster received no renewal before the TTL had passed",
 	"released":        "it was released",
-	"revoked":         "an administrator has revoked it",
+	reasonRevoked:     "an administrator has revoked it",
 	"transferred":     "its holder gave it up by starting a transfer, whatever the result",
 	"restored":        "the cluster was restored from a backup",
 	"claim_unknown":   "the cluster does not know the claim",

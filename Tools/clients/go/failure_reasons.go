@@ -72,7 +72,7 @@ func (s *supervisor) failureReason(loss *Error) string {
 	switch {
 	case cause.Code == ErrStopped:
 		return "stopped: the client was closed"
-	case cause.Reason == "revoked", cause.Reason == "transferred":
+	case cause.Reason == reasonRevoked, cause.Reason == "transferred":
 		return "stopped: the lease was " + cause.Reason
 	}
 	return "stopped: the lease was lost"

@@ -19,16 +19,16 @@ type Lease interface {
 	// Occurrence returns the occurrence of a job, or "" for other leases.
 	Occurrence() string
 
-	// Check returns nil while the lease is held, also in an orderly stop. Afterwards it returns an [Error] with the code
-	// [ErrLost]. It reads the clock and sends no request, so it is cheap, and notices at once that the process was
-	// paused. If it succeeds, it counts as progress of the work.
+	// Check returns nil while the lease is held, also in an orderly stop and in the time that a revocation has added.
+	// Afterwards it returns an [Error] with the code [ErrLost]. It reads the clock and sends no request, so it is cheap,
+	// and notices at once that the process was paused. If it succeeds, it counts as progress of the work.
 	Check() error
 
 	// ValidFor returns how long the lease stays valid without another renewal, or 0 if it has ended.
 	ValidFor() time.Duration
 
 	// Stopping returns a channel that is closed when the work should finish, and at every end of the lease.
-	// With Options.Grace, the context of the work outlasts an orderly stop by that time.
+	// With Options.Grace, the context of the work outlasts an orderly stop or a revocation with a grace by that time.
 	//
 	// To sleep between two polls, select on this channel and on [time.After]. That does not count as progress.
 	Stopping() <-chan struct{}

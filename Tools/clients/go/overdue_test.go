@@ -30,24 +30,6 @@ func (f *fakeCluster) loggedWith(text string) []string {
 	return slices.DeleteFunc(slices.Clone(f.logged()), func(line string) bool { return !strings.Contains(line, text) })
 }
 
-// revoke reports the claims of one name as revoked at their next renewal.
-func (f *fakeCluster) revoke(name string) {
-	f.setRule(func(r fakeRequest) *fakeReply {
-		if r.route != "renew" {
-			return nil
-		}
-		var results []string
-		for _, claim := range r.Claims {
-			if claim.Name == name {
-				results = append(results, `{"error": "lost", "class": "ended", "reason": "revoked", "message": "no"}`)
-			} else {
-				results = append(results, grantTo(claim))
-			}
-		}
-		return &fakeReply{status: 200, body: `{"claims": [` + strings.Join(results, ",") + `]}`}
-	})
-}
-
 func TestOverdueWorkKeepsItsLeaseAfterCloseUntilItReturns(t *testing.T) {
 	type work = func(context.Context, Lease) error
 	for kind, call := range map[string]func(context.Context, *Client, work) error{

@@ -25,6 +25,8 @@ const (
 type claimStatus struct {
 	token      uint64
 	validUntil instant
+	// sentAt is when the attempt was sent that has reported err for this claim.
+	sentAt instant
 	// record is nil if the response does not include it.
 	record *Record
 	err    error
@@ -32,7 +34,7 @@ type claimStatus struct {
 
 func (s *statusJSON) toStatus(sentAt instant) claimStatus {
 	if err := s.toError(http.StatusOK); err != nil {
-		return claimStatus{err: err}
+		return claimStatus{err: err, sentAt: sentAt}
 	}
 	if s.Token == 0 {
 		return claimStatus{}

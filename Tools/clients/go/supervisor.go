@@ -40,7 +40,10 @@ type supervisor struct {
 	client *Client
 	spec   *claimSpec
 	leases []*tenure
-	// stopping asks the work to finish, and ends with the context of the caller. workCtx interrupts it.
+	// shutdown ends with the context of the caller, and at a loss. It starts the time after which the work is overdue.
+	shutdown      context.Context
+	beginShutdown context.CancelCauseFunc
+	// stopping asks the work to finish, at a shutdown or a revocation. workCtx interrupts it.
 	stopping, workCtx context.Context
 	stop, cancelWork  context.CancelCauseFunc
 	// losses carries the first loss to monitor.
@@ -55,7 +58,8 @@ type supervisor struct {
 
 func (c *Client) newSupervisor(ctx context.Context, spec *claimSpec) *supervisor {
 	s := &supervisor{client: c, spec: spec, losses: make(chan *Error, 1), actionDone: make(chan struct{})}
-	s.stopping, s.stop = context.WithCancelCause(ctx)
+	s.shutdown, s.beginShutdown = context.WithCancelCause(ctx)
+	s.stopping, s.stop = context.WithCancelCause(s.shutdown)
 	s.workCtx, s.cancelWork = context.WithCancelCause(context.WithoutCancel(ctx))
 	return s
 }
@@ -63,7 +67,7 @@ func (c *Client) newSupervisor(ctx context.Context, spec *claimSpec) *supervisor
 // interrupt sets both signals.
 func (s *supervisor) interrupt(cause error) {
 	s.cancelWork(cause)
-	s.stop(cause)
+	s.beginShutdown(cause)
 }
 
 func (s *supervisor) handleLoss(loss *Error) {
@@ -107,7 +111,7 @@ func (s *supervisor) run(work workFunc) error {
 // monitor applies the grace, the progress timeout and the loss policy until the work has returned.
 func (s *supervisor) monitor(returned <-chan struct{}) {
 	var (
-		stopping, losses                             = s.stopping.Done(), s.losses
+		shutdown, losses                             = s.shutdown.Done(), s.losses
 		grace, hang, progress, policyDelay, reminder <-chan time.Time
 		loss                                         *Error
 		stoppedAt                                    time.Time
@@ -124,8 +128,8 @@ func (s *supervisor) monitor(returned <-chan struct{}) {
 		select {
 		case <-returned:
 			return
-		case <-stopping:
-			stopping = nil
+		case <-shutdown:
+			shutdown = nil
 			stoppedAt = time.Now()
 			if s.spec.Grace > 0 {
 				grace = time.After(s.spec.Grace)
@@ -133,7 +137,7 @@ func (s *supervisor) monitor(returned <-chan struct{}) {
 				hang = time.After(returnTimeout)
 			}
 			// The lost lease can be that of a surrounding call.
-			if cause := context.Cause(s.stopping); s.spec.Grace == 0 || codeOf(cause) == ErrLost {
+			if cause := context.Cause(s.shutdown); s.spec.Grace == 0 || codeOf(cause) == ErrLost {
 				s.cancelWork(cause)
 			}
 		case <-grace:

@@ -35,6 +35,8 @@ type tenure struct {
 	ending *Error
 	// loss is the first loss that the work has seen. Overdue work sees one before the ending, so its lease is renewed.
 	loss *Error
+	// postponed is set by a revocation with a grace. The work can use the lease until that loss.
+	postponed *postponedLoss
 	// isTransferPlanned lasts during the read before a transfer. If the work returns meanwhile, the transfer still follows.
 	isTransferPlanned bool
 	// isGivenUp says that the progress timeout has ended the renewals in the second after the grace.
@@ -190,7 +192,7 @@ func (l *tenure) validityLocked() (time.Duration, *Error) {
 	if err := cmp.Or(l.loss, l.ending, l.interruption); err != nil {
 		return 0, err
 	}
-	return l.validUntil - now, nil
+	return l.deadlineLocked() - now, nil
 }
 
 // isHeld reports whether the client still holds the lease, even if the work can no longer use it.
@@ -236,19 +238,11 @@ func (l *tenure) giveUp() {
 	l.client.renewer.stopRenewing(l.renewal)
 }
 
-// extend records a renewal, unless it comes too late. It returns the end of the validity, which is at most one TTL
-// away, whatever a node reports.
-func (l *tenure) extend(validUntil instant) instant {
+// deadline returns when the lease is lost, or would have been, without another renewal.
+func (l *tenure) deadline() instant {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now := l.client.now()
-	if l.expireLocked(now); l.ending == nil {
-		l.validUntil = max(l.validUntil, min(validUntil, now+l.ttl))
-		if validUntil != 0 {
-			l.diagnosis = diagnosis{activeAt: nextRenewal(l.validUntil, now, l.ttl)}
-		}
-	}
-	return l.validUntil
+	return l.deadlineLocked()
 }
 
 // end ends the tenure, unless it has ended before. It returns the first loss, or nil.
@@ -256,10 +250,14 @@ func (l *tenure) end(reason string, isLoss bool) *Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expireLocked(l.client.now())
-	if l.isTransferPlanned && !isLoss {
-		reason = "transferred"
+	switch {
+	case !isLoss && l.isTransferPlanned:
+		l.endLocked(lostError(l.claim.Name, "transferred"), false)
+	case !isLoss && l.postponed != nil:
+		l.endLocked(l.postponed.loss, true)
+	default:
+		l.endLocked(lostError(l.claim.Name, reason), isLoss)
 	}
-	l.endLocked(lostError(l.claim.Name, reason), isLoss)
 	return l.loss
 }
 
@@ -273,7 +271,9 @@ func (l *tenure) lose(loss *Error) {
 
 func (l *tenure) expireLocked(now instant) {
 	switch {
-	case now < l.validUntil || l.ending != nil:
+	case now < l.deadlineLocked() || l.ending != nil:
+	case l.postponed != nil:
+		l.endLocked(l.postponed.loss, true)
 	case l.isGivenUp:
 		l.endLocked(lostError(l.claim.Name, reasonHung), true)
 	default:
@@ -324,7 +324,7 @@ func (l *tenure) startRenewing() {
 	l.client.renewer.schedule(l.renewal, l.diagnosis.activeAt, l.validUntil)
 }
 
-func (l *tenure) renewNow() { l.client.renewer.schedule(l.renewal, l.client.now(), l.extend(0)) }
+func (l *tenure) renewNow() { l.client.renewer.schedule(l.renewal, l.client.now(), l.deadline()) }
 
 func (l *tenure) recordFailure(attempt *FailedAttempt) {
 	l.mu.Lock()
@@ -334,21 +334,32 @@ func (l *tenure) recordFailure(attempt *FailedAttempt) {
 
 // handleRenewal applies the result of a renewal, and schedules the next one.
 func (l *tenure) handleRenewal(status claimStatus) {
-	if loss := reportedLoss(l.Name(), status.err); loss != nil {
-		l.lose(loss)
-		return
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.client.now()
+	l.expireLocked(now)
+	switch loss := reportedLoss(l.Name(), status.err); {
+	case l.ending != nil: // A late response does not revive the lease.
+	case loss != nil:
+		if !l.postponeLocked(loss, status, now) {
+			l.endLocked(loss, true)
+		}
+	case codeOf(status.err) == ErrDenied:
+		l.endLocked(lostError(l.Name(), "unauthorized"), true)
+	case status.token != 0:
+		l.extendLocked(status.validUntil, now)
+	default:
+		l.diagnosis.record(nil, now)
+		l.client.renewer.schedule(l.renewal, now+backoff(1, silenceFor(l.ttl), maxSilence), l.deadlineLocked())
 	}
-	if codeOf(status.err) == ErrDenied {
-		l.end("unauthorized", true)
-		return
-	}
-	validUntil, now := l.extend(status.validUntil), l.client.now()
-	dueAt := nextRenewal(validUntil, now, l.ttl)
-	if status.token == 0 {
-		l.recordFailure(nil)
-		dueAt = now + backoff(1, silenceFor(l.ttl), maxSilence)
-	}
-	l.client.renewer.schedule(l.renewal, dueAt, validUntil)
+}
+
+// extendLocked records a renewal, and schedules the next one. The validity is at most one TTL, whatever a node reports.
+func (l *tenure) extendLocked(validUntil, now instant) {
+	l.validUntil = max(l.validUntil, min(validUntil, now+l.ttl))
+	dueAt := nextRenewal(l.validUntil, now, l.ttl)
+	l.diagnosis = diagnosis{activeAt: dueAt}
+	l.client.renewer.schedule(l.renewal, dueAt, l.deadlineLocked())
 }
 
 // nextRenewal returns the time at which two thirds of the TTL are left. It is never at once, whatever a node reports.

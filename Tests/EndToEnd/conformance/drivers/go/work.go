@@ -156,7 +156,9 @@ func (t *tenure) step(ctx context.Context) error {
 func (t *tenure) interrupt(ctx context.Context, by string, cause error) error {
 	keys := object{"by": by, "reason": nil}
 	var loss *leasehold.Error
-	if errors.As(cause, &loss) && slices.ContainsFunc(t.leases, func(l leasehold.Lease) bool { return isClosed(l.Lost()) }) {
+	isLost := slices.ContainsFunc(t.leases, func(l leasehold.Lease) bool { return isClosed(l.Lost()) })
+	// In the added time of a revocation, the interruption comes before the loss.
+	if errors.As(cause, &loss) && (isLost || loss.Reason == "revoked") {
 		keys["reason"] = loss.Reason
 	}
 	t.emit("interrupted", keys)

@@ -141,6 +141,7 @@ func (s *supervisor) acquire(ctx context.Context, name string) (*cleanup, error)
 	a.forgetClaim()
 	lease.record.Name = name
 	lease.held, lease.cancelHeld = context.WithCancelCause(context.Background())
+	lease.usable, lease.cancelUsable = context.WithCancelCause(lease.held)
 	lease.startRenewing()
 	s.leases = append(s.leases, lease)
 	return nil, nil

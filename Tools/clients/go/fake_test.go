@@ -44,6 +44,9 @@ type fakeReply struct {
 	delay  time.Duration
 }
 
+// saved answers a write of the record of x.
+var saved = fakeReply{status: 200, body: `{"name": "x", "version": "8"}`}
+
 // A fakeCluster has the nodes a, b and c. It grants every lease for 15 s, unless its rule replies first.
 type fakeCluster struct {
 	start time.Time

@@ -44,8 +44,11 @@ type Lease interface {
 	// record of a later holder. It retries through an outage while the lease is valid, for one TTL at most. Concurrent
 	// saves take turns. It counts as progress, as Check does. After [ErrLost], the next holder may find either record.
 	//
-	// To save after the work was interrupted, pass [context.WithoutCancel]. If the lease has several holders, Save fails
-	// with [ErrVersionMismatch] after another one has written: call Reload, and save again.
+	// To save after the work was interrupted, pass [context.WithoutCancel]. After the end of a grace, or if the work is
+	// overdue, one more such save succeeds while the lease is held, although Check fails. It does not count as progress.
+	//
+	// If the lease has several holders, Save fails with [ErrVersionMismatch] after another one has written: call Reload,
+	// and save again.
 	Save(ctx context.Context, content []byte) error
 
 	// Reload reads the record again, and returns it. The next Save replaces that version.

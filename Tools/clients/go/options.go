@@ -48,9 +48,9 @@ type Options struct {
 	Value []byte
 	// LockDelay is how long the lease stays blocked for others after it has expired. It is at most 24 h.
 	LockDelay time.Duration
-	// Grace is how long work may run after an orderly stop before its context is cancelled. Then the lease is
-	// unusable, and the work is overdue unless it returns within 1 s. By default, there is no grace: the context is
-	// cancelled at once, and the work is overdue after 10 s. Overdue work sees a loss, but its lease is still renewed.
+	// Grace is how long work may run after an orderly stop before its context is cancelled. Then the lease allows
+	// only one more Save, and the work is overdue unless it returns within 1 s. By default, there is no grace: the context
+	// is cancelled at once, and the work is overdue after 10 s. Overdue work sees a loss, but its lease is still renewed.
 	Grace time.Duration
 	// ProgressTimeout is how long work may run without calling Check or Save on a usable lease. Then the lease is no
 	// longer renewed, even if the work is overdue or the client is closed. By default, it is renewed until the work returns.

@@ -44,12 +44,15 @@ func TestOverdueWorkKeepsItsLeaseAfterCloseUntilItReturns(t *testing.T) {
 		},
 	} {
 		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
-			f.on("assignments", assigned)
+			f.setRule(func(r fakeRequest) *fakeReply {
+				return map[string]*fakeReply{"assignments": &assigned, "record": {200, `{"name": "x/0", "version": "8"}`, 0}}[r.route]
+			})
 			err := call(t.Context(), c, func(ctx context.Context, lease Lease) error {
 				c.Close()
 				expect(t, kind+": end of Close", f.elapsed().Truncate(time.Second), returnTimeout)
 				expect(t, kind+": check", endReason(lease.Check()), "hung")
-				expect(t, kind+": save", endReason(lease.Save(context.WithoutCancel(ctx), nil)), "hung")
+				expect(t, kind+": first save", lease.Save(context.WithoutCancel(ctx), nil), nil)
+				expect(t, kind+": second save", endReason(lease.Save(context.WithoutCancel(ctx), nil)), "hung")
 				<-lease.Lost()
 				_, err := c.Get(t.Context(), "y")
 				expectError(t, err, ErrStopped)
@@ -111,8 +114,10 @@ func TestRenewalsOfOverdueWorkEndWithOneWarningAndNoSecondAction(t *testing.T) {
 			policy := LossPolicy{Action: func(loss *Error) { actions <- fmt.Sprint(loss.Reason, " at ", f.elapsed()) }}
 			err := c.WithLease(t.Context(), "x", Options{ProgressTimeout: test.progressTimeout, OnLoss: policy}, func(ctx context.Context, lease Lease) error {
 				c.Close()
+				f.on("record", saved)
+				expect(t, reason+": first save", lease.Save(context.WithoutCancel(ctx), nil), nil)
 				test.disturb(f)
-				// Calls that fail are no progress.
+				// Neither that save nor calls that fail are progress.
 				for f.elapsed() < 2*time.Minute {
 					expect(t, reason+": check", endReason(lease.Check()), "hung")
 					expect(t, reason+": save", endReason(lease.Save(context.WithoutCancel(ctx), nil)), "hung")
@@ -129,6 +134,41 @@ func TestRenewalsOfOverdueWorkEndWithOneWarningAndNoSecondAction(t *testing.T) {
 			expect(t, reason+": cause", len(f.loggedWith("reason="+reason)), 1)
 			expect(t, reason+": late warnings", len(f.loggedWith("returned 40s")), 0)
 			expect(t, reason+": releases", len(f.received("release")), 1)
+		})
+	}
+}
+
+func TestFirstSaveAfterTheGraceSucceedsEvenIfTheWorkBecomesOverdueMeanwhile(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("record", noLeader)
+		time.AfterFunc(5*time.Second, func() { f.on("record", saved) })
+		c.WithLease(endingAfter(t, time.Second), "x", Options{Grace: time.Second}, func(ctx context.Context, lease Lease) error {
+			detached := context.WithoutCancel(ctx)
+			expect(t, "save in flight", endReason(lease.Save(detached, nil)), "hung")
+			expect(t, "save with a cancelled context", endReason(lease.Save(ctx, nil)), "hung")
+			expect(t, "update", endReason(lease.Update(detached, nil)), "hung")
+			expectError(t, lease.Save(detached, []byte("done")), nil)
+			expect(t, "warnings of overdue work", len(f.loggedWith("overdue")), 1)
+			expect(t, "next save", endReason(lease.Save(detached, nil)), "hung")
+			expect(t, "record", string(lease.Record().Content), "done")
+			return nil
+		})
+	})
+}
+
+func TestEndOfTheRenewalsFailsTheSaveOfOverdueWork(t *testing.T) {
+	// The work is overdue at 10 s, and its progress timeout ends at 12 s.
+	for savesAt, failsAt := range map[time.Duration]time.Duration{11 * time.Second: 12 * time.Second, 13 * time.Second: 13 * time.Second} {
+		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+			f.on("record", fakeReply{})
+			c.WithLease(t.Context(), "x", Options{ProgressTimeout: 12 * time.Second}, func(ctx context.Context, lease Lease) error {
+				go c.Close()
+				time.Sleep(savesAt)
+				expect(t, "reason", endReason(lease.Save(context.WithoutCancel(ctx), nil)), "hung")
+				expect(t, "time", f.elapsed(), failsAt)
+				expect(t, "was sent", len(f.received("record")) > 0, savesAt < failsAt)
+				return nil
+			})
 		})
 	}
 }

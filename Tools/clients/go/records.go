@@ -29,13 +29,28 @@ func (l *tenure) Record() Record {
 }
 
 func (l *tenure) Save(ctx context.Context, content []byte) error {
+	period := l.usable
 	// The start and the end of a save count as progress, unless the work can no longer use the lease.
 	if err := l.Check(); err != nil {
-		return err
+		// A save whose context has ended could send nothing, so it leaves the exemption to the next one.
+		if ctx.Err() != nil || !l.takeFinalSave() {
+			return err
+		}
+		period = l.held
 	}
 	defer l.Check()
 	deadline := time.Now().Add(l.ttl)
-	return l.inTurn(ctx, l.saveTurn, func(ctx context.Context) error { return l.save(ctx, bytes.Clone(content), deadline) })
+	return l.inTurn(ctx, period, l.saveTurn, func(ctx context.Context) error { return l.save(ctx, bytes.Clone(content), deadline) })
+}
+
+// takeFinalSave reports whether a save is the first on an unusable lease. That one is allowed while the lease is held,
+// so that the next holder does not repeat a long step. Later saves fail, so that a loop which only saves ends (rule 27).
+func (l *tenure) takeFinalSave() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	isFirst := !l.hasUsedFinalSave
+	l.hasUsedFinalSave = true
+	return isFirst
 }
 
 func (l *tenure) save(ctx context.Context, content []byte, deadline time.Time) error {
@@ -64,7 +79,7 @@ func (l *tenure) save(ctx context.Context, content []byte, deadline time.Time) e
 
 func (l *tenure) Reload(ctx context.Context) (Record, error) {
 	reload := func(ctx context.Context) error { return l.reload(ctx, l.client.config.RequestTimeout) }
-	if err := l.inTurn(ctx, l.saveTurn, reload); err != nil {
+	if err := l.inTurn(ctx, l.usable, l.saveTurn, reload); err != nil {
 		return Record{}, err
 	}
 	return l.Record(), nil

@@ -38,9 +38,6 @@ func (f *fakeCluster) revokeUntil(name string, end time.Duration) {
 // revoke reports the claims of one name as ended at their next renewal.
 func (f *fakeCluster) revoke(name string) { f.revokeUntil(name, 0) }
 
-// saved answers a write of the record of x.
-var saved = fakeReply{status: 200, body: `{"name": "x", "version": "8"}`}
-
 // The first renewal, at 5 s, finds 101 s remaining. These count as 98.99 s, and 10 s of validity are left.
 const (
 	claimEnd        = 106 * time.Second

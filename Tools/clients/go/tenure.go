@@ -17,10 +17,10 @@ type tenure struct {
 	isExclusive bool
 	renewal     *renewal
 	supervisor  *supervisor
-	// held ends with the tenure, or at its interruption.
-	held       context.Context
-	cancelHeld context.CancelCauseFunc
-	lost       chan struct{}
+	// held ends with the tenure. usable ends earlier if the grace ends or the work is overdue.
+	held, usable             context.Context
+	cancelHeld, cancelUsable context.CancelCauseFunc
+	lost                     chan struct{}
 	// Writes take turns, so that their request numbers are in order. A save also names the version before it.
 	saveTurn, updateTurn semaphore
 	// updateIDs is the instance of the last update, or nil. The cluster orders updates only within one instance.
@@ -43,7 +43,9 @@ type tenure struct {
 	isGivenUp bool
 	// interruption is set at the end of a grace. The work can no longer use the lease, which is still held and renewed.
 	interruption *Error
-	record       Record
+	// hasUsedFinalSave is set by the one save that may begin while the lease is held but unusable.
+	hasUsedFinalSave bool
+	record           Record
 }
 
 func (l *tenure) Name() string          { return l.claim.Name }
@@ -87,7 +89,7 @@ func (l *tenure) Update(ctx context.Context, value []byte) error {
 		claimJSON
 		Value []byte `json:"value_base64,omitempty"`
 	}{l.claim, value}), parse: decodeInto(new(claimJSON), func(c *claimJSON) bool { return *c == l.claim })}
-	return l.inTurn(ctx, l.updateTurn, func(ctx context.Context) error {
+	return l.inTurn(ctx, l.usable, l.updateTurn, func(ctx context.Context) error {
 		r.ids = l.updateIDs
 		err := l.change(ctx, r)
 		l.updateIDs = r.ids
@@ -145,21 +147,28 @@ func (l *tenure) beginTransfer(refusal *Error) error {
 	return nil
 }
 
-// inTurn calls f after the earlier users of turn, with a context that also ends with the tenure.
-// After a loss, it replaces any error of f with that loss, so that the error does not depend on timing.
-func (l *tenure) inTurn(ctx context.Context, turn semaphore, f func(context.Context) error) error {
-	ctx, cancel := untilDone(ctx, l.held)
+// inTurn calls f after the earlier users of turn, with a context that also ends with period, which is l.usable or
+// l.held. After that period, it replaces any error of f with the loss, so that the error does not depend on timing.
+func (l *tenure) inTurn(ctx, period context.Context, turn semaphore, f func(context.Context) error) error {
+	ctx, cancel := untilDone(ctx, period)
 	defer cancel()
+	loss := func() error {
+		// Reading the error can end the period, so it comes first.
+		if err := l.err(); period.Err() != nil {
+			return err
+		}
+		return nil
+	}
 	select {
 	case turn <- struct{}{}:
 		defer func() { <-turn }()
 	case <-ctx.Done():
 	}
-	if err := cmp.Or(l.err(), contextError(ctx)); err != nil {
+	if err := cmp.Or(loss(), contextError(ctx)); err != nil {
 		return err
 	}
 	if err := f(ctx); err != nil {
-		return cmp.Or(l.err(), err)
+		return cmp.Or(loss(), err)
 	}
 	return nil
 }
@@ -213,7 +222,7 @@ func (l *tenure) interrupt() {
 	l.interruption = lostError(l.Name(), reasonHung)
 	close(l.lost)
 	l.supervisor.interrupt(l.interruption)
-	l.cancelHeld(l.interruption)
+	l.cancelUsable(l.interruption)
 }
 
 // markOverdue shows a loss to work that has not returned in time. The renewals continue, because the next holder must
@@ -306,7 +315,7 @@ func (l *tenure) showLossLocked(loss *Error) {
 		close(l.lost)
 	}
 	l.supervisor.handleLoss(loss)
-	l.cancelHeld(loss)
+	l.cancelUsable(loss)
 }
 
 func (l *tenure) logLoss(loss *Error) {

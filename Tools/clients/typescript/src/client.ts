@@ -127,6 +127,7 @@ export class ClusterClient {
     checkOptions(options, ACQUIRE_KEYS);
     return this.#call(options, (signal) =>
       withScope(this.#session, [checkName(name)], holdOptions(options), signal, async (scope) => {
+        scope.runWithoutBlock();
         let released: Promise<void> | undefined;
         const release = () => {
           unsubscribe();

@@ -1,7 +1,7 @@
 import type { ClaimOptions } from "./acquire.js";
 import { LeaseLostError } from "./errors.js";
 import { Lane } from "./lane.js";
-import { codeOf, endReason, revocationOf, silenceFor } from "./policy.js";
+import { claimEndOf, codeOf, silenceFor } from "./policy.js";
 import { readRecord, writeRecord } from "./records.js";
 import type { Requests } from "./requests.js";
 import type { Scope } from "./scope.js";
@@ -51,7 +51,7 @@ export class HeldLease implements Lease {
 
   get validForMs(): number {
     const isUsable = this.#tenure.isHeld() && !this.#tenure.interruption;
-    return isUsable ? Math.max(0, this.#tenure.validUntil - this.#requests.clock.now()) : 0;
+    return isUsable ? Math.max(0, this.#tenure.validity.until - this.#requests.clock.now()) : 0;
   }
 
   readonly check = (): void => {
@@ -125,8 +125,8 @@ export class HeldLease implements Lease {
     try {
       return (await transfer).value;
     } catch (error) {
-      const reason = endReason(error);
-      throw reason ? new LeaseLostError(name, reason, { revocation: revocationOf(error) }) : error;
+      const end = claimEndOf(error);
+      throw end ? new LeaseLostError(name, end.reason, { revocation: end.revocation }) : error;
     }
   };
 
@@ -149,7 +149,8 @@ export class HeldLease implements Lease {
     checkOptions(options ?? {}, ["signal"]);
     const { clock, timeoutMs } = this.#requests;
     const { cluster, ttlMs } = this.#tenure.claim;
-    const deadline = clock.now() + (kind === "save" ? ttlMs : timeoutMs);
+    const startedAt = clock.now();
+    const deadline = startedAt + (kind === "save" ? ttlMs : timeoutMs);
     const beforeAttempt = () => this.#tenure.check();
     if (kind === "save") this.#recordProgress();
     beforeAttempt();
@@ -163,11 +164,12 @@ export class HeldLease implements Lease {
       hasTurn = true;
       return await send(request);
     } catch (error) {
-      const reason = endReason(error);
-      if (reason) this.#tenure.lose(reason, { revocation: revocationOf(error) });
+      const end = claimEndOf(error);
+      if (end) this.#tenure.handleClaimEnd(end, startedAt);
       // A loss has one error, whenever it occurs. That error does not say whether the write has taken effect (rule 15).
       this.#tenure.check();
-      throw error;
+      // The cluster refuses an update even in the added time of a revocation.
+      throw (end && this.#tenure.postponedLoss) ?? error;
     } finally {
       cancellation.detach();
       if (kind === "save") this.#recordProgress();

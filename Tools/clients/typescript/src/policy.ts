@@ -55,9 +55,21 @@ export function endReason(error: unknown): LossReason | undefined {
   return (typeof error.details.reason === "string" ? error.details.reason : error.code) as LossReason;
 }
 
-/** Returns who has revoked a claim and why, if an error of the cluster says so. */
-export function revocationOf(error: unknown): Revocation | undefined {
-  return endReason(error) === "revoked" ? parseRevocation((error as LeaseholdError).details) : undefined;
+/** What a response says about a claim that can no longer be renewed. */
+export interface ClaimEnd {
+  readonly reason: LossReason;
+  readonly revocation?: Revocation | undefined;
+  /** Set if the claim was revoked, and has not ended yet. */
+  readonly remainingMs?: number | undefined;
+}
+
+/** Returns undefined if the error says nothing about the end of a claim. */
+export function claimEndOf(error: unknown): ClaimEnd | undefined {
+  const reason = endReason(error);
+  if (reason !== "revoked") return reason && { reason };
+  const { details } = error as LeaseholdError;
+  const remainingMs = Number.isSafeInteger(details.remaining_ms) ? (details.remaining_ms as number) : undefined;
+  return { reason, revocation: parseRevocation(details), remainingMs };
 }
 
 /** For how long a node may be silent before the next one is tried (rule 5). */

@@ -2,7 +2,7 @@ import type { Cancel } from "./clock.js";
 import { LeaseholdError } from "./errors.js";
 import type { Failure } from "./failures.js";
 import { Heap } from "./heap.js";
-import { backoff, codeOf, endReason, patienceFor, revocationOf, silenceFor } from "./policy.js";
+import { backoff, type ClaimEnd, claimEndOf, codeOf, patienceFor, silenceFor } from "./policy.js";
 import type { Requests } from "./requests.js";
 import type { Session } from "./session.js";
 import { doNothing } from "./signals.js";
@@ -14,6 +14,7 @@ const MAX_CLAIMS = 1000;
 const MAX_CLAIM_BYTES = 59_900;
 /** The longest time for one renewal, unless its four attempts take longer. The next one follows. */
 export const RENEWAL_TIMEOUT_MS = 10_000;
+const DENIAL: ClaimEnd = { reason: "unauthorized" };
 
 function reference({ name, claim }: Claim) {
   return { name, claim };
@@ -88,7 +89,7 @@ export class Renewer {
   add(tenure: Tenure): void {
     const { ttlMs } = tenure.claim;
     // Never renew again at once, whatever validity a node reports.
-    const dueAt = Math.max(tenure.validUntil - (ttlMs * 2) / 3, this.#requests.clock.now() + ttlMs / 20);
+    const dueAt = Math.max(tenure.validity.renewalDueAt, this.#requests.clock.now() + ttlMs / 20);
     tenure.expectRenewal(dueAt);
     this.#schedule(tenure, dueAt, dueAt - ttlMs / 20);
   }
@@ -133,7 +134,7 @@ export class Renewer {
       if (!batch.some((tenure) => tenure.needsRenewal())) throw new LeaseholdError("stopped", "the leases have ended");
     };
     try {
-      const validUntil = Math.max(...batch.map((tenure) => tenure.validUntil));
+      const validUntil = Math.max(...batch.map((tenure) => tenure.validity.until));
       const patienceMs = patienceFor(request.ttlMs, validUntil - clock.now());
       const deadline = Math.min(validUntil, clock.now() + Math.max(RENEWAL_TIMEOUT_MS, 4 * patienceMs));
       const options = { patienceMs, deadline, beforeAttempt, onFailure };
@@ -142,11 +143,11 @@ export class Renewer {
       batch.forEach((tenure, index) => {
         const result = results[index];
         const grant = result instanceof LeaseholdError ? undefined : result?.grant;
-        const reason = codeOf(result) === "denied" ? "unauthorized" : endReason(result);
+        const end = codeOf(result) === "denied" ? DENIAL : claimEndOf(result);
         if (grant) tenure.extend(sentAt + grant.validForMs);
-        if (reason) tenure.lose(reason, { revocation: revocationOf(result) });
+        if (end) tenure.handleClaimEnd(end, sentAt);
         if (!tenure.needsRenewal()) return;
-        if (grant) this.add(tenure);
+        if (grant || end) this.add(tenure);
         else retry(tenure, now);
       });
     } catch (error) {
@@ -159,7 +160,7 @@ export class Renewer {
         const others = held.length > 1 ? ` and ${held.length - 1} more leases` : "";
         this.#warn("request_failed", first.claim.name, `cannot renew ${first.claim.name}${others}`, error);
       } else if (batch.length === 1) {
-        first.lose("unauthorized");
+        first.handleClaimEnd(DENIAL, clock.now());
       } else {
         for (const half of halves(batch)) void this.#renew(half);
       }

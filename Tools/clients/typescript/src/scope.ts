@@ -82,7 +82,11 @@ export class Scope {
     this.#session = session;
     this.#options = options;
     this.#cancellation = cancellation;
-    this.#cancels.push(onAbort(cancellation, () => this.signals.stop(cancellation.reason, options.graceMs)));
+    const stop = () => {
+      this.#watchdog?.beginStop(options.graceMs);
+      this.signals.stop(cancellation.reason, options.graceMs);
+    };
+    this.#cancels.push(onAbort(cancellation, stop));
   }
 
   async acquire(names: readonly string[], call: { waitUntil: number; wasAccepted: boolean }): Promise<void> {
@@ -91,7 +95,10 @@ export class Scope {
     for (const name of names.length > 1 ? inByteOrder(names) : names) {
       this.#acquisition = new Acquisition(this.#session, name, this.#options, call, signal);
       const { claim, token, validUntil, record } = await this.#acquisition.run();
-      const tenure: Tenure = new Tenure(clock, claim, token, validUntil, (loss) => this.#handleLoss(tenure, loss));
+      const tenure = new Tenure(clock, claim, token, validUntil, {
+        onLoss: (lost, loss) => this.#handleLoss(lost, loss),
+        onRevocation: (revoked, loss) => this.#handleRevocation(revoked, loss),
+      });
       this.#tenures.push(tenure);
       renewer.add(tenure);
       const lease = new HeldLease(requests, tenure, this, this.#options);
@@ -112,7 +119,7 @@ export class Scope {
 
   /** Runs the work, and makes the leases unusable. It never rejects. Call `release` afterwards. */
   async run<T>(work: () => T, onHang = doNothing): Promise<Outcome<Awaited<T>>> {
-    const { graceMs, progressTimeoutMs = Infinity, callerTenures = [] } = this.#options;
+    const { progressTimeoutMs = Infinity, callerTenures = [] } = this.#options;
     const { stopping } = this.signals;
     this.#hasWorkStarted = true;
     tenuresBySignal.set(this.signals.interruption, [...callerTenures, ...this.#tenures]);
@@ -123,7 +130,6 @@ export class Scope {
       onOverdue: (sinceStopMs) => this.#handleOverdue(sinceStopMs, onHang),
       onStillOverdue: (sinceStopMs) => this.#warnOfOverdueWork(sinceStopMs),
     });
-    this.#cancels.push(onAbort(stopping, () => this.#watchdog?.beginStop(graceMs)));
     const wasStopped = () => stopping.aborted || this.#transfers.size > 0;
     try {
       const value = await runWork(work);
@@ -135,6 +141,11 @@ export class Scope {
     } finally {
       this.#finish();
     }
+  }
+
+  /** Hands the lease to a caller of `acquire`, whose work runs until `release`. */
+  runWithoutBlock(): void {
+    this.#hasWorkStarted = true;
   }
 
   /** Returns the result of a plain block, or throws. A loss takes precedence (rule 3). */
@@ -176,7 +187,7 @@ export class Scope {
       }
       tenure.finish("transferred");
       this.#session.renewer.remove(tenure);
-      this.signals.interrupt(new LeaseholdError("stopped", `${name} is being transferred`));
+      this.#interrupt(new LeaseholdError("stopped", `${name} is being transferred`));
       return send();
     });
     this.#transfers.set(tenure, answer.catch(doNothing));
@@ -192,7 +203,7 @@ export class Scope {
     this.#finish();
     let deadline = clock.now() + requests.timeoutMs;
     if (use === "succeeded") {
-      const validUntil = Math.min(...this.#tenures.map((tenure) => tenure.validUntil));
+      const validUntil = Math.min(...this.#tenures.map((tenure) => tenure.validity.until));
       deadline = Math.max(deadline, Math.min(validUntil, clock.now() + MAX_SUCCESS_WAIT_MS));
     }
     const releases = Promise.all(this.#tenures.map((tenure) => this.#releaseOne(tenure, use, deadline)));
@@ -204,7 +215,16 @@ export class Scope {
     if (!isBrief()) await waitFor(clock, done, deadline, this.#cancellation);
     if (isConfirmed === undefined && isBrief()) await waitFor(clock, done, clock.now() + CLEANUP_WAIT_MS);
     this.#endWork();
+    this.#reportPostponedLosses();
     return isConfirmed ?? false;
+  }
+
+  /** This follows the release, because a loss policy can end the process, and the next holder would have to wait. */
+  #reportPostponedLosses(): void {
+    for (const tenure of this.#tenures) {
+      const { postponedLoss, loss } = tenure;
+      if (postponedLoss && !loss && !this.#transfers.has(tenure)) this.#handleLoss(tenure, postponedLoss);
+    }
   }
 
   /** Ends a scope whose work has not started. In an outage, waiting for the cleanup would only delay the error. */
@@ -221,8 +241,8 @@ export class Scope {
     if (reason === "released") return true;
     // An expiry during a slow release takes nothing from the work.
     const isExpiry = reason === "expired" || reason === "claim_unknown";
-    const isLate = isExpiry && this.#session.clock.now() >= tenure.validUntil;
-    const revealsLoss = reason && !isLate && !transfer && !this.loss;
+    const isLate = isExpiry && this.#session.clock.now() >= tenure.validity.until;
+    const revealsLoss = reason && !isLate && !transfer && !this.loss && !tenure.postponedLoss;
     if (!revealsLoss) return false;
     const loss = new LeaseLostError(tenure.claim.name, reason);
     this.#recordLoss(loss);
@@ -316,6 +336,26 @@ export class Scope {
     }
   }
 
+  /** Asks the work to finish in the added time. The watchdog stays idle, because that work is not overdue (rule 3). */
+  #handleRevocation(tenure: Tenure, loss: LeaseLostError): void {
+    const { clock } = this.#session;
+    const { graceMs } = this.#options;
+    if (!this.#hasWorkStarted) {
+      tenure.lose(loss.reason, { revocation: loss.revocation });
+    } else if (graceMs) {
+      this.#cancels.push(clock.at(clock.now() + graceMs, () => this.signals.interrupt(loss), true));
+      this.signals.askToFinish(loss);
+    } else {
+      this.signals.interrupt(loss);
+    }
+  }
+
+  /** Interrupts the work, and limits the time that it has to return. */
+  #interrupt(reason: unknown): void {
+    this.#watchdog?.beginStop(this.#options.graceMs);
+    this.signals.interrupt(reason);
+  }
+
   #handleLoss(tenure: Tenure, loss: LeaseLostError): void {
     this.#session.renewer.remove(tenure);
     this.#recordLoss(loss);
@@ -326,7 +366,7 @@ export class Scope {
   #recordLoss(loss: LeaseLostError, isOverdue = false): void {
     if (this.loss) return;
     this.loss = loss;
-    this.signals.interrupt(loss);
+    this.#interrupt(loss);
     const { clock } = this.#session;
     const { onLoss = "wait", onLossAfterMs = onLoss === "wait" ? DEFAULT_WARNING_DELAY_MS : 0 } = this.#options;
     const applyPolicy = () => {

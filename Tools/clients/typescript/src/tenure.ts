@@ -2,6 +2,9 @@ import type { Cancel, Clock } from "./clock.js";
 import type { LossReason } from "./codes.js";
 import { LeaseLostError, type LossDetails } from "./errors.js";
 import { type Failure, Failures } from "./failures.js";
+import type { ClaimEnd } from "./policy.js";
+import { doNothing } from "./signals.js";
+import { Validity } from "./validity.js";
 
 /** A claim that the cluster has accepted. */
 export interface Claim {
@@ -14,17 +17,26 @@ export interface Claim {
   readonly jobRequestID?: string | undefined;
 }
 
+/** What a tenure reports, each at most once. */
+export interface TenureHandlers {
+  onLoss(tenure: Tenure, loss: LeaseLostError): void;
+  /** The lease was revoked, and stays usable for the added time (rule 3). */
+  onRevocation(tenure: Tenure, postponedLoss: LeaseLostError): void;
+}
+
 /** One holding of a lease. Once it has ended, nothing revives it (rule 3). */
 export class Tenure {
   readonly claim: Claim;
   readonly token: bigint;
-  validUntil: number;
+  readonly validity: Validity;
+  /** Set by a revocation with added time. */
+  postponedLoss: LeaseLostError | undefined;
   /** Set if the lease was lost before its work had ended. */
   loss: LeaseLostError | undefined;
   /** Set at the end of a grace, or when the work is overdue. The work can no longer use the lease, which is still held. */
   interruption: LeaseLostError | undefined;
   readonly #clock: Clock;
-  readonly #onLoss: (loss: LeaseLostError) => void;
+  readonly #handlers: TenureHandlers;
   /** When the renewal was due, and then when an attempt last failed. */
   #activeAt = Infinity;
   #longestGapMs = 0;
@@ -33,16 +45,16 @@ export class Tenure {
   #finishedAs: LossReason | undefined;
   #isOverdue = false;
   #isGivenUp = false;
-  #cancelTimer: Cancel;
+  #cancelTimer: Cancel = doNothing;
   #requests: AbortController | undefined;
 
-  constructor(clock: Clock, claim: Claim, token: bigint, validUntil: number, onLoss: (loss: LeaseLostError) => void) {
+  constructor(clock: Clock, claim: Claim, token: bigint, validUntil: number, handlers: TenureHandlers) {
     this.claim = claim;
     this.token = token;
     this.#clock = clock;
-    this.validUntil = this.#limit(validUntil);
-    this.#onLoss = onLoss;
-    this.#cancelTimer = this.#startTimer();
+    this.validity = new Validity(claim.ttlMs, validUntil, clock.now());
+    this.#handlers = handlers;
+    this.#restartTimer();
   }
 
   /** Whether its holder has given it up for a transfer. */
@@ -52,7 +64,7 @@ export class Tenure {
 
   /** Reads the clock, because a blocked event loop has run no timers (rule 2). */
   isHeld(): boolean {
-    if (this.#clock.now() >= this.validUntil) this.#expire();
+    if (this.#clock.now() >= this.validity.until) this.#expire();
     return !this.loss && !this.#finishedAs;
   }
 
@@ -89,8 +101,7 @@ export class Tenure {
     this.interrupt();
     if (!this.isHeld()) return undefined;
     this.#isOverdue = true;
-    this.#cancelTimer();
-    this.#cancelTimer = this.#startTimer();
+    this.#restartTimer();
     return this.interruption;
   }
 
@@ -100,10 +111,20 @@ export class Tenure {
   }
 
   extend(validUntil: number): void {
-    if (!this.isHeld() || validUntil <= this.validUntil) return;
-    this.validUntil = this.#limit(validUntil);
-    this.#cancelTimer();
-    this.#cancelTimer = this.#startTimer();
+    if (this.isHeld()) this.validity.extend(validUntil, this.#clock.now());
+  }
+
+  /** Loses the lease, unless it was revoked with added time. `sentAt` must not be later than the answered attempt. */
+  handleClaimEnd(end: ClaimEnd, sentAt: number): void {
+    const { reason, revocation } = end;
+    if (!this.isHeld()) return;
+    if (!this.validity.postponeLoss(end.remainingMs, sentAt, this.#clock.now())) {
+      this.lose(reason, { revocation });
+    } else if (!this.postponedLoss) {
+      this.postponedLoss = new LeaseLostError(this.claim.name, reason, { revocation });
+      this.#restartTimer();
+      this.#handlers.onRevocation(this, this.postponedLoss);
+    }
   }
 
   /** Forgets the failures before a successful renewal. */
@@ -124,6 +145,7 @@ export class Tenure {
   #expire(): void {
     this.recordFailure();
     if (this.#isGivenUp) this.lose("hung");
+    else if (this.postponedLoss) this.lose("revoked", { revocation: this.postponedLoss.revocation });
     else if (this.#longestGapMs >= this.claim.ttlMs / 2) this.lose("process_paused");
     else this.lose("expired_locally", { lastAttempt: this.#failures?.explainLoss() });
   }
@@ -132,7 +154,7 @@ export class Tenure {
     if (this.loss || this.#finishedAs) return;
     this.loss = new LeaseLostError(this.claim.name, reason, details);
     this.#cancelTimer();
-    this.#onLoss(this.loss);
+    this.#handlers.onLoss(this, this.loss);
     this.#requests?.abort(this.loss);
   }
 
@@ -143,13 +165,12 @@ export class Tenure {
     this.#cancelTimer();
   }
 
-  /** The validity ends at most one TTL from now, whatever a node reports. */
-  #limit(validUntil: number): number {
-    return Math.min(validUntil, this.#clock.now() + this.claim.ttlMs);
-  }
-
   /** This timer keeps the process alive while the lease is held, unless the work is overdue. */
-  #startTimer(): Cancel {
-    return this.#clock.at(this.validUntil, () => this.#expire(), this.#isOverdue);
+  #restartTimer(): void {
+    const restartIfRenewed = () => {
+      if (this.isHeld()) this.#restartTimer();
+    };
+    this.#cancelTimer();
+    this.#cancelTimer = this.#clock.at(this.validity.until, restartIfRenewed, this.#isOverdue);
   }
 }

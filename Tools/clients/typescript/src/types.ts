@@ -194,10 +194,10 @@ export interface Lease {
   readonly claimID: string;
   /**
    * Interrupts the work: at a loss, with a `LeaseLostError` as its reason, and before each release or transfer. In an
-   * orderly stop, it aborts at once unless the call has a `graceMs`.
+   * orderly stop, and after `leasehold revoke --grace`, it aborts at once unless the call has a `graceMs`.
    */
   readonly signal: AbortSignal;
-  /** Asks the work to finish: at a move, a cancellation or `close`, and whenever `signal` aborts. */
+  /** Asks the work to finish: at a move, a cancellation, a revocation or `close`, and whenever `signal` aborts. */
   readonly stopping: AbortSignal;
   /** Whether the lease was lost, its grace has ended, or its work is overdue. A release and a transfer are no losses. */
   readonly isLost: boolean;
@@ -209,7 +209,8 @@ export interface Lease {
   readonly validForMs: number;
   /**
    * Throws `LeaseLostError` if the lease is lost. It reads the clock, so it also works in code that never yields.
-   * It passes in an orderly stop. If it passes, it counts as progress.
+   * It passes in an orderly stop, and in the time that `leasehold revoke --grace` adds. If it passes, it counts as
+   * progress.
    */
   check(): void;
   /**

@@ -45,8 +45,12 @@ export class Watchdog {
     this.#progressAt = this.#clock.now();
   }
 
-  /** Limits the time for which the work may still run. If it has a grace, `onGraceEnd` must interrupt it. */
+  /**
+   * Limits the time for which the work may still run. If it has a grace, `onGraceEnd` must interrupt it. Only the first
+   * call counts.
+   */
   beginStop(graceMs: number | undefined): void {
+    if (this.#stoppedAt !== Infinity) return;
     this.#stoppedAt = this.#clock.now();
     this.#hasGrace = Boolean(graceMs);
     this.#stopDeadline = this.#stoppedAt + (graceMs || stopTimeout(graceMs));

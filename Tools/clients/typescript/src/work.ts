@@ -21,8 +21,13 @@ export class WorkSignals {
   /** Begins an orderly stop. */
   stop(reason: unknown, graceMs = 0): void {
     // The loss of a surrounding lease gives no grace.
-    if (graceMs > 0 && !(reason instanceof LeaseLostError)) this.#stopping.abort(reason);
+    if (graceMs > 0 && !(reason instanceof LeaseLostError)) this.askToFinish(reason);
     else this.interrupt(reason);
+  }
+
+  /** Asks the work to finish, and interrupts nothing. */
+  askToFinish(reason: unknown): void {
+    this.#stopping.abort(reason);
   }
 
   interrupt(reason: unknown): void {

@@ -88,8 +88,10 @@ class Call:
                 return await self.clean_up(work)
             try:
                 await self.take_steps(work)
-            except (asyncio.CancelledError, leasehold.LeaseLostError) as error:
-                work.report_interruption("signal" if isinstance(error, asyncio.CancelledError) else "check")
+            except asyncio.CancelledError as error:
+                work.report_interruption("signal", *error.args)
+            except leasehold.LeaseLostError:
+                work.report_interruption("check")
             if work.was_stopped:
                 await without_interruption(self.clean_up(work))
         finally:

@@ -283,10 +283,10 @@ class Work:
                     return order
         return None
 
-    def report_interruption(self, by):
+    def report_interruption(self, by, reason=None):
         self.was_interrupted = True
         losses = (lease.reason for lease in self.leases if lease.reason not in (None, "released", "transferred"))
-        self.report("interrupted", by=by, reason=next(losses, None))
+        self.report("interrupted", by=by, reason=next(losses, reason))
 
     def result(self):
         if self.was_stopped and self.command.get("fail_at_end"):

@@ -116,7 +116,8 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
 def cancel_when_signalled(session: Session, activity: Activity) -> TaskCanceller:
     """Cancels the calling task whenever the work of the activity must be interrupted."""
     task = current_task()
-    canceller = TaskCanceller(session.runtime, task, functools.partial(_urgency, activity, task))
+    urgency, message = functools.partial(_urgency, activity, task), functools.partial(_cancel_message, activity)
+    canceller = TaskCanceller(session.runtime, task, urgency, message)
     activity.listeners.add(canceller)
     if _urgency(activity, task):
         canceller.wake()
@@ -128,9 +129,17 @@ def _urgency(activity: Activity, task: asyncio.Task[Any]) -> int:
         endings = filter(None, (tenure.ending_for_work(_system.now()) for tenure in activity.tenures))
         if any(ending.is_loss or activity.transferring_task is not task for ending in endings):
             return 2
+        if activity.is_interrupted_by_revocation:
+            return 1
         if activity.options.work.grace:
             return 0
     return int(activity.interruption is not None)
+
+
+def _cancel_message(activity: Activity) -> str | None:
+    # In the added time, `lease.reason` is still None.
+    loss = activity.postponed_loss if isinstance(activity, Hold) else None
+    return None if loss is None else loss.reason
 
 
 class HoldBlock(Block[Held, ForThread, ForTask]):
@@ -168,7 +177,7 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
         is_undisturbed = not is_stopped and hold.outcome.state is WorkState.RUNNING
         # The core can send the release as soon as the tenure has ended.
         hold.claims[0].is_job_complete = is_undisturbed and error is None and hold.options.job is not None
-        ending = next(filter(None, (tenure.ending(now) for tenure in hold.tenures)), None)
+        ending = next(filter(None, (tenure.ending(now) or tenure.postponed_loss for tenure in hold.tenures)), None)
         reason = failure_reason(hold, error, ending, self._stop_cause(error, is_undisturbed))
         for claim in hold.claims:
             claim.failure_reason = reason

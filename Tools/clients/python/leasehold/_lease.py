@@ -60,7 +60,7 @@ class StateEvent(threading.Event):
                     return True
                 if now >= end:
                     return False
-                sleeper.sleep(min([end, *(tenure.valid_until for tenure in self._tenures)]) - now)
+                sleeper.sleep(min([end, *(tenure.held_until for tenure in self._tenures)]) - now)
             finally:
                 self._activity.listeners.discard(sleeper)
 
@@ -104,7 +104,7 @@ class BaseLease:
         self._stopping = StateEvent(
             own.name,
             hold,
-            lambda: _should_stop(session, hold) or any(_ending(session, one) for one in tenures),
+            lambda: _should_stop(session, hold) or any(one.postponed_loss or _ending(session, one) for one in tenures),
             tenures,
         )
         self._lost = StateEvent(own.name, hold, lambda: _ending(session, own) is not None, [own])
@@ -206,7 +206,7 @@ class Lease(BaseLease):
 
     @property
     def stopping(self) -> threading.Event:
-        """Set when the work should finish: a lease of its block has ended, its partition moves, or the client closes.
+        """Set when the work should finish: after the end or a revocation of a lease, a rebalance, or `close`.
 
         `stopping.wait(5)` is a sleep that ends early in these cases.
         """
@@ -254,7 +254,7 @@ class AsyncLease(BaseLease):
 
     @property
     def stopping(self) -> AsyncStateEvent:
-        """Like `Lease.stopping`. Without a `grace`, a stop also cancels the task."""
+        """Like `Lease.stopping`. Without a `grace`, the task is also cancelled."""
         return AsyncStateEvent(self._session, self._hold, self._stopping.is_set)
 
     @property

@@ -22,8 +22,11 @@ _RECHECK_SECONDS = 0.05
 class TaskCanceller:
     """Cancels the task of a block, and tells its own cancellations from others, as `asyncio.timeout` does."""
 
-    def __init__(self, runtime: Runtime, task: asyncio.Task[Any], urgency: Callable[[], int]) -> None:
-        """The task is cancelled whenever `urgency` grows: 1 asks the work to end, and 2 is a loss."""
+    def __init__(
+        self, runtime: Runtime, task: asyncio.Task[Any], urgency: Callable[[], int], message: Callable[[], str | None]
+    ) -> None:
+        """The task is cancelled with `message` whenever `urgency` grows: 1 asks the work to end, and 2 is a loss."""
+        self._message = message
         self._runtime, self._task, self._urgency = runtime, task, urgency
         self._earlier_requests = cancel_requests(task)
         self._signalled = self._own_requests = 0
@@ -39,7 +42,7 @@ class TaskCanceller:
             # Only a loss interrupts the cleanup of a task that is already cancelled.
             if urgency > 1 or cancel_requests(self._task) <= self._earlier_requests:
                 self._signalled = urgency
-                self._own_requests += self._task.cancel()
+                self._own_requests += self._task.cancel(self._message())
             else:
                 # That cancellation may end inside the block, as the one of `asyncio.timeout` does.
                 self._task.get_loop().call_later(_RECHECK_SECONDS, self._cancel)

@@ -63,7 +63,7 @@ class Cluster:
         self.now = now
         for claim in self.live():
             if now >= claim.deadline:
-                claim.reason = "expired"
+                claim.reason = "revoked" if claim.is_revoked else "expired"
             elif not claim.token and now >= claim.wait_until:
                 claim.reason = "cancelled"
         for claim in self.live():
@@ -163,6 +163,7 @@ class Cluster:
             wait_until=self.now + (seconds(wait) or math.inf),
             reason=None,
             details={},
+            is_revoked=False,
             value=value,
             worker=others.get("worker"),
             count=others.get("partition_count"),
@@ -178,6 +179,9 @@ class Cluster:
         if claim not in self.claims:
             return error(404, "claim_unknown")
         found = self.claims[claim]
+        if found.is_revoked and not found.reason:
+            remaining_ms = int((found.deadline - self.now) * 1000)
+            return error(410, "lost", reason="revoked", remaining_ms=remaining_ms, by="root", note="new disks")
         found.deadline = self.now + (found.ttl if found.token else found.waiting_ttl)
         return self.status_of(found, has_record=wait is not None)
 
@@ -196,6 +200,11 @@ class Cluster:
     def revoke(self, name, claim):
         self.claims[claim].reason = "revoked"
         return 200, {"claim": claim}
+
+    def revoke_with_grace(self, name, grace):
+        claim = self.live(name)[0]
+        claim.is_revoked = True
+        claim.deadline = max(claim.deadline, self.now + grace)
 
     def cancel(self, name, request, nonce=None):
         if nonce and request in self._contents and nonce.encode() not in self._contents[request]:

@@ -106,6 +106,8 @@ class Claim:
     early_loss_ticket: Any = None
     #: Afterwards, a loss completes this one.
     loss_ticket: Any = None
+    #: Completed when a revocation postpones the loss. A claim without work has none, and gets no added time.
+    revocation_ticket: Any = None
 
     phase: Phase = Phase.NEW
     #: The caller that waits for the grant.

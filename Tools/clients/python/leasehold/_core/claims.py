@@ -6,6 +6,7 @@ import collections
 import math
 from typing import Any
 
+from .added_time import use_added_time
 from .causes import rank
 from .claim import (
     WAITING_TTL,
@@ -100,9 +101,10 @@ class ClaimTable:
         for key in claim.owner_keys:
             self._by_owner.setdefault(key, {})[claim] = None
 
-    def begin_work(self, claim: Claim, loss_ticket: Any) -> None:
+    def begin_work(self, claim: Claim, loss_ticket: Any, revocation_ticket: Any) -> None:
         """Reports a loss from now on, for a held claim with an `early_loss_ticket`."""
         claim.early_loss_ticket, claim.loss_ticket = None, loss_ticket
+        claim.revocation_ticket = revocation_ticket
         self._update_exit_time(claim)
 
     def close(self, claim: Claim, ticket: Any, now: float) -> None:
@@ -112,7 +114,7 @@ class ClaimTable:
         """
         if claim.phase is Phase.HELD and claim.tenure:
             claim.tenure.finish(now)
-            # This reports only a loss that has preceded the end of the block.
+            # This reports only a loss that was postponed, or has preceded the end of the block.
             self.lose(claim, "expired_locally", now)
         if claim.ticket is not None:
             self._fail(claim, LeaseholdError("stopped", f"the wait for {claim.options.name} was given up"), now)
@@ -144,6 +146,17 @@ class ClaimTable:
             self._effects.append(Lost(claim.context, error) if ticket is None else Completed(ticket, error=error))
             if claim.loss_ticket is not None:
                 self._effects.append(Completed(claim.loss_ticket, error=error))
+
+    def handle_end(self, claim: Claim, error: LeaseholdError, started_at: float, now: float) -> None:
+        """Handles an error of the class `ended` about a held lease: a loss, at once or after the added time."""
+        tenure = claim.tenure
+        if tenure and claim.phase is Phase.HELD and claim.revocation_ticket is not None:
+            is_first = tenure.postponed_loss is None
+            if use_added_time(claim, tenure, error, started_at, now):
+                if is_first:
+                    self._effects.append(Completed(claim.revocation_ticket))
+                return self._schedule_renewal(claim, tenure, now)
+        self.lose(claim, str(end_reason(error)), now, grace_end(error, started_at), parse_revocation(error.details))
 
     def interrupt(self, claim: Claim, tenure: Tenure, now: float) -> None:
         """Makes a held lease unusable for its work, and fails the work's requests. The renewals go on."""
@@ -239,7 +252,7 @@ class ClaimTable:
 
     def _timer_of(self, claim: Claim, now: float) -> float:
         if claim.phase in (Phase.HELD, Phase.READING) and claim.tenure:
-            return now if claim.tenure.ending_for_renewals(now) else min(claim.due_at, claim.tenure.valid_until)
+            return now if claim.tenure.ending_for_renewals(now) else min(claim.due_at, claim.tenure.held_until)
         return min(claim.due_at, claim.give_up_at) if self._can_time_out(claim) else math.inf
 
     def _schedule(self, claim: Claim, at: float, now: float) -> None:
@@ -506,6 +519,7 @@ class ClaimTable:
         # Never renew again at once, whatever validity the node reports.
         self._schedule(claim, max(tenure.valid_until + claim.exit_margin - ttl * 2 / 3, now + ttl / 20), now)
         tenure.expect_renewal(claim.due_at)
+        self._update_exit_time(claim)
 
     def _update_exit_time(self, claim: Claim) -> None:
         if claim.exit_margin and claim.tenure and claim.phase is Phase.HELD and claim.early_loss_ticket is None:
@@ -545,10 +559,9 @@ class ClaimTable:
         reason = status.error and end_reason(status.error)
         if status.token is not None:
             tenure.extend(validity_end(claim, status, started_at), now)
-            self._update_exit_time(claim)
             self._schedule_renewal(claim, tenure, now)
         elif status.error and reason:
-            self.lose(claim, reason, now, grace_end(status.error, started_at), parse_revocation(status.error.details))
+            self.handle_end(claim, status.error, started_at, now)
         elif status.error and status.error.code in ("denied", "unauthenticated"):
             # The lease stays held until its time has passed, but cannot be renewed.
             self.lose(claim, "unauthorized", now, tenure.valid_until)
@@ -577,7 +590,7 @@ class ClaimTable:
         self.cleanups.release(claim, now)
         claim.phase, claim.ticket, claim.early_loss_ticket = Phase.CLOSED, None, None
         # The context refers to the claim. Without such cycles, the garbage collector has less to do.
-        claim.context = claim.loss_ticket = None
+        claim.context = claim.loss_ticket = claim.revocation_ticket = None
 
     def _withdraw(self, claim: Claim, now: float) -> None:
         self._stop_polling(claim, now)

@@ -15,7 +15,7 @@ from .errors import HeldError, LeaseholdError, LeaseLostError, parse_revocation
 from .messages import Changed, Completed, LossPolicyDue, Notice
 from .requests import Result
 from .results import paused_error
-from .tenure import Tenure
+from .tenure import Ending, Tenure
 
 #: For how many seconds a wait that has timed out, or a transfer, tries to read the holder and the pauses.
 _HOLDER_READ_TIMEOUT = 1.0
@@ -80,6 +80,8 @@ class Hold(Activity):
         self.outcome = Outcome()
         #: The first loss that the core has noticed. Any thread can read it.
         self.loss: LeaseLostError | None = None
+        #: Whether a revocation interrupts the work, although its loss is postponed. Any thread can read it.
+        self.is_interrupted_by_revocation = False
         #: Whether the core has warned that the job may run again.
         self.has_given_up_success = False
         self.names = sorted(set(names), key=str.encode)
@@ -99,6 +101,11 @@ class Hold(Activity):
     def delays_close(self) -> bool:
         return bool(self.tenures) and not self.has_ended and not self._is_overdue
 
+    @property
+    def postponed_loss(self) -> Ending | None:
+        """The loss of a lease that was revoked with added time. Any thread can read it."""
+        return next((tenure.postponed_loss for tenure in self.tenures if tenure.postponed_loss), None)
+
     def start(self, ticket: Any, now: float) -> None:
         self._ticket = ticket
         if self._pause:
@@ -107,7 +114,7 @@ class Hold(Activity):
             self._acquire_first(now)
 
     def end(self, now: float) -> None:
-        stop_timers = (self._end_grace, self._handle_overdue_work, self._warn_of_overdue_work)
+        stop_timers = (self._interrupt_revoked, self._end_grace, self._handle_overdue_work, self._warn_of_overdue_work)
         for timer in (self._acquire_first, self._check_progress, *stop_timers, self._apply_loss_policy):
             self.core.timers.discard(timer)
         if self._ticket is not None:
@@ -222,7 +229,7 @@ class Hold(Activity):
             self._acquire_next(wait, now)
         else:
             for claim in self.claims:
-                self.core.claims.begin_work(claim, self._handle_loss)
+                self.core.claims.begin_work(claim, self._handle_loss, self._handle_revocation)
             ticket, self._ticket, self.tenures = self._ticket, None, tenures
             self.core.effects.append(Completed(ticket))
             self._expect_progress(now)
@@ -268,6 +275,16 @@ class Hold(Activity):
         elif any(tenure.ending_for_renewals(now) is None for tenure in self.tenures):
             self._give_up_leases(now)
             self._handle_hang(now)
+
+    def _handle_revocation(self, _: None, __: None, now: float) -> None:
+        # Unlike `_begin_grace`, this leaves the leases usable, and makes no work overdue.
+        if not self.has_ended and self._interrupt_revoked not in self.core.timers:
+            self.core.timers.set(self._interrupt_revoked, now + self.options.work.grace)
+            self.core.effects.append(Changed(self))
+
+    def _interrupt_revoked(self, now: float) -> None:
+        self.is_interrupted_by_revocation = True
+        self.core.effects.append(Changed(self))
 
     def _begin_grace(self, now: float) -> None:
         if self._is_stopping or not self.delays_close:

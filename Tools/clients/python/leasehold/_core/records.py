@@ -6,8 +6,8 @@ import functools
 from dataclasses import dataclass
 from typing import Any, Callable
 
-from .claim import Claim, RecordState, end_reason, grace_end
-from .errors import LeaseholdError, Revocation, parse_revocation
+from .claim import Claim, RecordState, end_reason
+from .errors import LeaseholdError
 from .messages import Completed, Effect, Response, encode_json, encode_value, path_with_query
 from .requests import Request, RequestTable, Result
 from .tenure import Tenure
@@ -77,11 +77,11 @@ class HolderOperations:
     def __init__(
         self,
         requests: RequestTable,
-        lose: Callable[[Claim, str, float, float | None, Revocation | None], None],
+        handle_end: Callable[[Claim, LeaseholdError, float, float], None],
         effects: list[Effect],
     ) -> None:
         self._requests = requests
-        self._lose = lose
+        self._handle_end = handle_end
         self._effects = effects
 
     def update(self, claim: Claim, tenure: Tenure, value: bytes, ticket: Any, now: float) -> None:
@@ -142,8 +142,8 @@ class HolderOperations:
     def _finish(self, operation: _Operation, result: Result, now: float) -> None:
         claim, tenure, error = operation.claim, operation.tenure, result.error
         claim.operation_request = None
-        if error is not None and (reason := end_reason(error)):
-            self._lose(claim, reason, now, grace_end(error, result.started_at), parse_revocation(error.details))
+        if error is not None and end_reason(error):
+            self._handle_end(claim, error, result.started_at, now)
         if error is not None and (ending := tenure.ending_for_work(now)):
             error = ending.error(tenure.name)
         self._effects.append(Completed(operation.ticket, result.value, error))

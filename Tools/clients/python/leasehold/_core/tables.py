@@ -22,7 +22,7 @@ class Tables:
         self.effects: list[Effect] = []
         self.requests = RequestTable(endpoints, instances, self.effects, are_urls)
         self.claims = ClaimTable(self.requests, claims_by_owner, self.effects)
-        self.holder = HolderOperations(self.requests, self.claims.lose, self.effects)
+        self.holder = HolderOperations(self.requests, self.claims.handle_end, self.effects)
         self.calls = CallTable(self.requests, self.claims.cleanups, self.effects)
         #: The functions that activities need called, with the time as their argument.
         self.timers: Timers[Callable[[float], None]] = Timers()

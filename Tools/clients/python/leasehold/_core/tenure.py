@@ -44,10 +44,14 @@ class Tenure:
         self.record_version: str | None = None
         #: Whether its holder has asked for a transfer. If the work returns before that is sent, it still follows.
         self.is_transfer_planned = False
+        #: The loss that follows the added time of a revocation, or an earlier release. Only the core sets it.
+        self.postponed_loss: Ending | None = None
+        self._loss_at = math.inf
         self._ending: dict[None, Ending] = {}
         #: Why the renewals for overdue work have ended.
         self._overdue_ending: dict[None, Ending] = {}
         self._is_interrupted = False
+        self._is_finished = False
         self._ttl = ttl
         self.expect_renewal(math.inf)
 
@@ -64,7 +68,19 @@ class Tenure:
         self._longest_gap, self._active_at = max(self._longest_gap, now - self._active_at), now
         self._errors = {**self._errors, **errors}
 
+    @property
+    def held_until(self) -> float:
+        """When the lease is lost without a further renewal."""
+        return min(self.valid_until, self._loss_at)
+
+    def postpone_loss(self, loss: Ending, until: float) -> None:
+        """Lets the tenure end with this loss, at the latest at the given time. Only for the core."""
+        self.postponed_loss = loss
+        self._loss_at = until
+
     def _expiration(self, now: float) -> Ending:
+        if self.postponed_loss is not None:
+            return self.postponed_loss
         # A running client makes an attempt in each fifth of the TTL.
         if max(now - self._active_at, self._longest_gap) >= self._ttl / 2:
             return Ending("process_paused", True)
@@ -72,7 +88,7 @@ class Tenure:
 
     def ending(self, now: float) -> Ending | None:
         """Returns why the tenure has ended, or None if the lease is held."""
-        if now >= self.valid_until:
+        if now >= self.held_until:
             return self._ending.setdefault(None, self._expiration(now))
         return self._ending.get(None)
 
@@ -85,7 +101,7 @@ class Tenure:
         ending = self.ending(now)
         if ending is not _OVERDUE:
             return ending
-        if now >= self.valid_until:
+        if now >= self.held_until:
             return self._overdue_ending.setdefault(None, self._expiration(now))
         return self._overdue_ending.get(None)
 
@@ -115,10 +131,12 @@ class Tenure:
         return self._ending.get(None) == Ending("released", False)
 
     def finish(self, now: float, reason: str = "released") -> Ending:
-        """Ends the tenure without a loss. Returns the first ending."""
-        if self.is_transfer_planned:
-            reason = "transferred"
-        self._end(Ending(reason, False), now)
+        """Ends the tenure, without a loss unless one was postponed. Returns the first ending."""
+        ending = Ending("transferred" if self.is_transfer_planned else reason, False)
+        if ending.reason == "released" and self.postponed_loss is not None:
+            ending = self.postponed_loss
+        self._is_finished = True
+        self._end(ending, now)
         return self._ending[None]
 
     def lose(
@@ -138,6 +156,5 @@ class Tenure:
 
     def valid_for(self, now: float) -> float:
         """For how many seconds no other client gets the lease."""
-        ending = self.ending(now)
-        is_given_up = self._is_interrupted or ending is _OVERDUE or (ending is not None and not ending.is_loss)
+        is_given_up = self._is_interrupted or self._is_finished or self.ending(now) is _OVERDUE
         return 0.0 if is_given_up else max(0.0, self.valid_until - now)

@@ -10,6 +10,7 @@ from typing import Callable, NoReturn
 from . import _system
 from ._arguments import check_bytes, check_claim, check_value
 from ._core.activity import Activity
+from ._core.errors import LeaseLostError
 from ._core.group import PartitionHold
 from ._core.hold import Hold
 from ._core.membership import Membership
@@ -191,8 +192,14 @@ class BaseLease:
 
     def _save(self, content: str | bytes) -> Command:
         data = check_bytes(content, "the record")
-        self.check()
-        return lambda core, ticket, now: core.holder.save(self._claim, self._tenure, data, ticket, now)
+        is_late = False
+        try:
+            self.check()
+        except LeaseLostError:
+            is_late = self._session.runtime.is_current and self._tenure.take_late_save(_system.now())
+            if not is_late:
+                raise
+        return lambda core, ticket, now: core.holder.save(self._claim, self._tenure, data, ticket, now, is_late)
 
     def _reload(self) -> Command:
         self._ensure_held()
@@ -227,6 +234,8 @@ class Lease(BaseLease):
         In an outage, it retries while the lease is valid, for one TTL at most. Raises `LeaseLostError` if the lease is
         lost; the next holder may then find either record. If another holder of a shared lease has saved meanwhile, the
         error has the code `version_mismatch`: call `reload`, and save again.
+
+        After the end of the grace, and in overdue work, one more save succeeds if the client still holds the lease.
         """
         try:
             self._session.perform(self._save(content))

@@ -78,14 +78,45 @@ class OverdueWorkTests(WorldTest):
         self.world.run(60)
         self.assertEqual((self.world.losses, len(self.sent("renew"))), ([("a", "expired_locally")], count))
 
+    def begin_late_save(self) -> Ticket:
+        """Lets the grace end, and begins a save that gets no answer."""
+        self.work, saved = Hold(["a"], options_for("", work=WorkOptions(grace=1, progress_timeout=8))), Ticket()
+        self.finish(self.begin(self.work))
+        (claim,), (tenure,) = self.work.claims, self.work.tenures
+        self.world.core.close(Caller(), Ticket(), self.world.now)
+        self.world.run(1.5)
+        self.world.set_all(lambda attempt, end: attempt.method == "PUT" or self.world.healthy(attempt, end))
+        self.world.core.holder.save(claim, tenure, b"late", saved, self.world.now, is_late=True)
+        return saved
+
+    def test_late_save_goes_on_when_the_work_becomes_overdue(self) -> None:
+        saved = self.begin_late_save()
+        self.assertTrue(self.world.run(1, lambda: self.work.loss))
+        self.world.set_all(self.world.healthy)
+        self.assertEqual((self.finish(saved).error, self.world.cluster.records["a"][0]), (None, b"late"))
+
+    def test_late_save_ends_with_the_renewals(self) -> None:
+        saved = self.finish(self.begin_late_save())
+        self.assertEqual((saved.error.reason, self.world.losses), ("hung", [("a", "hung")]))
+        self.assertFalse(self.work.tenures[0].take_late_save(self.world.now))
+
 
 class ProgressTests(ClientTest):
-    def test_check_and_save_are_no_progress_after_the_grace(self) -> None:
+    def test_one_save_succeeds_after_the_grace_but_is_no_progress(self) -> None:
         with self.client.lease("a", grace=1e-300) as lease:
             self.client.close()
             self.assertTrue(lease.lost.wait(HANG))
             progress_at = lease._hold.progress_at
             self.advance(0.5)
             self.assertRaises(LeaseLostError, lease.check)
-            self.assertRaises(LeaseLostError, lease.save, "late")
-            self.assertEqual(lease._hold.progress_at, progress_at)
+            lease.save("first")
+            self.assertRaises(LeaseLostError, lease.save, "second")
+            self.assertRaises(LeaseLostError, lease.check)
+            self.assertEqual((lease._hold.progress_at, self.cluster.records["a"][0]), (progress_at, b"first"))
+
+    def test_no_save_follows_the_end_of_the_block(self) -> None:
+        with self.client.lease("a", grace=1e-300) as lease:
+            self.client.close()
+            self.assertTrue(lease.lost.wait(HANG))
+        self.assertRaises(LeaseLostError, lease.save, "late")
+        self.assertNotIn("record", self.cluster.executed)

@@ -144,6 +144,8 @@ class Claim:
     #: Updates, saves and reads of the record. The first one is in flight.
     operations: collections.deque[Callable[[float], None]] = field(default_factory=collections.deque)
     operation_request: Request | None = None
+    #: Whether the operation in flight is the one save that may follow the end of the grace.
+    has_late_save: bool = False
     last_update: Request | None = None
     #: Whether a transfer is in flight, or the read before it. A release could overtake it.
     is_transferring: bool = False

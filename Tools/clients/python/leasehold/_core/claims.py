@@ -162,13 +162,13 @@ class ClaimTable:
         """Makes a held lease unusable for its work, and fails the work's requests. The renewals go on."""
         if tenure.ending(now) is None:
             tenure.interrupt()
-            self._stop_operation(claim, now)
+            self._stop_operation_of_work(claim, now)
 
     def mark_overdue(self, claim: Claim, tenure: Tenure, now: float) -> bool:
         """Like `interrupt`, but the work and its caller see a loss. Returns False if the tenure has ended before."""
         is_overdue = tenure.mark_overdue(now)
         if is_overdue:
-            self._stop_operation(claim, now)
+            self._stop_operation_of_work(claim, now)
         return is_overdue
 
     def leave_to_expire(self, claim: Claim, now: float) -> None:
@@ -193,6 +193,10 @@ class ClaimTable:
         claim.phase = Phase.LOST
         self._joinable.discard(claim)
         self._stop_operation(claim, now)
+
+    def _stop_operation_of_work(self, claim: Claim, now: float) -> None:
+        if not claim.has_late_save:
+            self._stop_operation(claim, now)
 
     def _stop_operation(self, claim: Claim, now: float) -> None:
         if claim.operation_request is not None:

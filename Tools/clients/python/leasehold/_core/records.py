@@ -10,7 +10,7 @@ from .claim import Claim, RecordState, end_reason
 from .errors import LeaseholdError
 from .messages import Completed, Effect, Response, encode_json, encode_value, path_with_query
 from .requests import Request, RequestTable, Result
-from .tenure import Tenure
+from .tenure import Ending, Tenure
 
 #: How often the only holder of a lease writes its record if the version has changed.
 _SAVE_ATTEMPTS = 3
@@ -65,10 +65,15 @@ class _Operation:
     tenure: Tenure
     ticket: Any
     deadline: float
+    is_late_save: bool = False
+
+    def ending(self, now: float) -> Ending | None:
+        """Returns why it can no longer use the lease, or None."""
+        return self.tenure.ending_for_renewals(now) if self.is_late_save else self.tenure.ending_for_work(now)
 
     def next_deadline(self, now: float) -> float:
         """A request whose turn comes after the end of the tenure is never sent."""
-        return now if self.tenure.ending_for_work(now) else self.deadline
+        return now if self.ending(now) else self.deadline
 
 
 class HolderOperations:
@@ -97,9 +102,14 @@ class HolderOperations:
 
         self._enqueue(claim, send, now)
 
-    def save(self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, now: float) -> None:
-        """Writes the record. It retries while the lease is valid, for one TTL at most."""
-        operation = _Operation(claim, tenure, ticket, now + claim.options.ttl)
+    def save(
+        self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, now: float, is_late: bool = False
+    ) -> None:
+        """Writes the record. It retries while the lease is valid, for one TTL at most.
+
+        `is_late` is the result of `Tenure.take_late_save`.
+        """
+        operation = _Operation(claim, tenure, ticket, now + claim.options.ttl, is_late)
         self._enqueue(claim, functools.partial(self._write, operation, content, _SAVE_ATTEMPTS), now)
 
     def reload(self, claim: Claim, tenure: Tenure, ticket: Any, now: float) -> None:
@@ -142,9 +152,10 @@ class HolderOperations:
     def _finish(self, operation: _Operation, result: Result, now: float) -> None:
         claim, tenure, error = operation.claim, operation.tenure, result.error
         claim.operation_request = None
+        claim.has_late_save = False
         if error is not None and end_reason(error):
             self._handle_end(claim, error, result.started_at, now)
-        if error is not None and (ending := tenure.ending_for_work(now)):
+        if error is not None and (ending := operation.ending(now)):
             error = ending.error(tenure.name)
         self._effects.append(Completed(operation.ticket, result.value, error))
         claim.operations.popleft()
@@ -163,6 +174,7 @@ class HolderOperations:
 
     def _write(self, operation: _Operation, content: bytes, attempts_left: int, now: float) -> None:
         claim, tenure = operation.claim, operation.tenure
+        claim.has_late_save = operation.is_late_save
 
         def handle_result(result: Result, now: float) -> None:
             error = result.error

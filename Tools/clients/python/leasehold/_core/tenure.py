@@ -52,6 +52,7 @@ class Tenure:
         self._overdue_ending: dict[None, Ending] = {}
         self._is_interrupted = False
         self._is_finished = False
+        self._late_save: dict[None, object] = {}
         self._ttl = ttl
         self.expect_renewal(math.inf)
 
@@ -104,6 +105,11 @@ class Tenure:
         if now >= self.held_until:
             return self._overdue_ending.setdefault(None, self._expiration(now))
         return self._overdue_ending.get(None)
+
+    def take_late_save(self, now: float) -> bool:
+        """Whether a save may begin although the work can no longer use the lease. True at most once (rule 27)."""
+        attempt = object()
+        return self.ending_for_renewals(now) is None and self._late_save.setdefault(None, attempt) is attempt
 
     def _end(self, ending: Ending, now: float) -> Ending:
         """Ends the tenure and its renewals. Returns the first reason for the end of the renewals."""

@@ -54,8 +54,8 @@ type Client struct {
 	// drained ends when Close no longer waits for calls.
 	drained     context.Context
 	markDrained context.CancelFunc
-	// workCalls counts the calls that run work under leases. Their renewals and releases can outlast Close.
-	workCalls int
+	// leaseUsers counts the calls that run work under leases, and the leases from Acquire. Both can outlast Close.
+	leaseUsers int
 	// cleanups has the cleanups that have not ended, and cleanupProgressAt is when one has last ended a claim.
 	cleanups          map[*cleanup]struct{}
 	cleanupProgressAt time.Time
@@ -147,8 +147,9 @@ func (c *Client) hasLoneEndpoint() bool { return len(c.config.Endpoints) == 1 }
 // or for 10 s without a grace. Then it waits for the releases, until 1 s has passed in which none has ended a claim.
 // Later calls fail with [ErrStopped].
 //
-// If work is overdue, Close returns without it. Its lease is still renewed, and is released when the work returns. The
-// last call that returns then ends the goroutines and connections of the client.
+// If work is overdue, Close returns without it. Its lease is still renewed, and is released when the work returns.
+// Close neither waits for a lease from [Client.Acquire] nor releases it, and only stops its renewals. In both cases,
+// the goroutines and connections of the client end with the last such work or lease.
 //
 // Work must write "go client.Close()", or it would wait for itself until it is overdue. Close can be called more than
 // once, and always returns nil.
@@ -164,10 +165,10 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// isFinishedLocked reports whether the client is closed and runs no work. That is final, and no cleanup starts then.
-func (c *Client) isFinishedLocked() bool { return c.drained.Err() != nil && c.workCalls == 0 }
+// isFinishedLocked reports whether the client is closed and uses no lease. That is final, and no cleanup starts then.
+func (c *Client) isFinishedLocked() bool { return c.drained.Err() != nil && c.leaseUsers == 0 }
 
-// finishClosing waits for the cleanups. Unless work is overdue, it then ends all goroutines and connections.
+// finishClosing waits for the cleanups. Unless a lease is still in use, it then ends all goroutines and connections.
 func (c *Client) finishClosing() {
 	c.mu.Lock()
 	isFinished := c.isFinishedLocked()
@@ -189,23 +190,29 @@ func (c *Client) finishClosing() {
 // beginWork is like begin for a call that runs work under leases. Even after Close, the client goes on renewing and
 // releasing until end is called. The caller must call end exactly once.
 func (c *Client) beginWork(parent context.Context, spec *claimSpec) (ctx context.Context, end func(), err error) {
-	ctx, endCall, err := c.begin(parent, spec.stopTimeout())
+	ctx, endCall, endUse, err := c.beginLeaseUse(parent, spec)
+	return ctx, func() { endUse(); endCall() }, err
+}
+
+// beginLeaseUse is like begin, but also keeps the client running after Close, until endUse is called. The caller must
+// call endUse exactly once.
+func (c *Client) beginLeaseUse(parent context.Context, spec *claimSpec) (ctx context.Context, endCall, endUse func(), err error) {
+	ctx, endCall, err = c.begin(parent, spec.stopTimeout())
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open.Err() != nil {
 		endCall()
-		return nil, nil, context.Cause(c.open)
+		return nil, nil, nil, context.Cause(c.open)
 	}
-	c.workCalls++
-	return ctx, func() {
+	c.leaseUsers++
+	return ctx, endCall, func() {
 		c.mu.Lock()
-		c.workCalls--
+		c.leaseUsers--
 		isFinished := c.isFinishedLocked()
 		c.mu.Unlock()
-		endCall()
 		if isFinished {
 			c.finishClosing()
 		}

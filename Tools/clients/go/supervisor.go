@@ -217,7 +217,7 @@ func (s *supervisor) handleProgressTimeout(isInLastSecond bool) {
 	if isInLastSecond {
 		// The work still has that second to return without a hang.
 		for _, lease := range s.leases {
-			lease.giveUp()
+			lease.giveUp(reasonHung)
 		}
 		return
 	}

@@ -39,8 +39,8 @@ type tenure struct {
 	postponed *postponedLoss
 	// isTransferPlanned lasts during the read before a transfer. If the work returns meanwhile, the transfer still follows.
 	isTransferPlanned bool
-	// isGivenUp says that the progress timeout has ended the renewals in the second after the grace.
-	isGivenUp bool
+	// givenUpFor is the reason for which the renewals have ended before the loss, or "".
+	givenUpFor string
 	// interruption is set at the end of a grace. The work can no longer use the lease, which is still held and renewed.
 	interruption *Error
 	// hasUsedFinalSave is set by the one save that may begin while the lease is held but unusable.
@@ -231,7 +231,7 @@ func (l *tenure) markOverdue() *Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expireLocked(l.client.now())
-	if hang := lostError(l.Name(), reasonHung); l.isGivenUp {
+	if hang := lostError(l.Name(), reasonHung); l.givenUpFor != "" {
 		l.endLocked(hang, true)
 	} else if l.ending == nil {
 		l.showLossLocked(hang)
@@ -240,10 +240,10 @@ func (l *tenure) markOverdue() *Error {
 }
 
 // giveUp ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends.
-func (l *tenure) giveUp() {
+func (l *tenure) giveUp(reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.isGivenUp = true
+	l.givenUpFor = reason
 	l.client.renewer.stopRenewing(l.renewal)
 }
 
@@ -283,8 +283,8 @@ func (l *tenure) expireLocked(now instant) {
 	case now < l.deadlineLocked() || l.ending != nil:
 	case l.postponed != nil:
 		l.endLocked(l.postponed.loss, true)
-	case l.isGivenUp:
-		l.endLocked(lostError(l.claim.Name, reasonHung), true)
+	case l.givenUpFor != "":
+		l.endLocked(lostError(l.claim.Name, l.givenUpFor), true)
 	default:
 		l.endLocked(l.diagnosis.expiration(l.claim.Name, l.ttl, now), true)
 	}
@@ -319,6 +319,9 @@ func (l *tenure) showLossLocked(loss *Error) {
 }
 
 func (l *tenure) logLoss(loss *Error) {
+	if loss.Reason == reasonClientStopped {
+		return // Close has already warned of it.
+	}
 	l.client.log.warn("lost a lease", "name", l.claim.Name, "token", l.token, "reason", loss.Reason, "error", loss)
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -89,64 +88,6 @@ func (c *Client) runOnce(ctx context.Context, names []string, spec *claimSpec, w
 			return err
 		}
 	}
-}
-
-// An AcquiredLease is a lease without work. Its owner has to watch for a loss, and to release it.
-type AcquiredLease interface {
-	Lease
-	// Release ends the lease. Stop using the resource first. It fails with [ErrLost] if the lease was lost before, and
-	// later calls return the same. If ctx has ended, it still sends the release, and waits at most 1 s.
-	Release(ctx context.Context) error
-}
-
-// Acquire is like [Client.WithLease] for a lease that outlives a function. ctx limits only the wait. The lease is
-// renewed until its release. [Client.Close] releases it at once.
-func (c *Client) Acquire(ctx context.Context, name string, options AcquireOptions) (AcquiredLease, error) {
-	spec, err := newClaimSpec(Options{
-		TTL: options.TTL, Wait: options.Wait, Capacity: options.Capacity, Value: options.Value, LockDelay: options.LockDelay,
-	}, name)
-	if err != nil {
-		return nil, err
-	}
-	ctx, end, err := c.begin(ctx, spec.stopTimeout())
-	if err != nil {
-		return nil, err
-	}
-	s := c.newSupervisor(c.open, spec)
-	abandoned, err := s.acquire(ctx, name)
-	if err != nil {
-		s.interrupt(nil)
-		abandoned.wait(ctx, time.Time{})
-		end()
-		return nil, err
-	}
-	lease := &acquiredLease{tenure: s.leases[0]}
-	stop := context.AfterFunc(c.open, func() { defer end(); lease.release(c.open) })
-	lease.endCall = func() { stop(); end() }
-	return lease, nil
-}
-
-type acquiredLease struct {
-	*tenure
-	endCall func()
-	once    sync.Once
-	result  error
-}
-
-func (l *acquiredLease) Release(ctx context.Context) error {
-	defer l.endCall()
-	ctx, cancel := untilDone(ctx, l.client.open)
-	defer cancel()
-	l.release(ctx)
-	return l.result
-}
-
-func (l *acquiredLease) release(ctx context.Context) {
-	l.once.Do(func() {
-		if loss := l.supervisor.releaseAll(ctx, true, false); loss != nil {
-			l.result = loss
-		}
-	})
 }
 
 type tenureResult struct {

@@ -37,6 +37,11 @@ func TestRealLeaseFollowsTheRules(t *testing.T) {
 	}
 }
 
+func awaitLease(client *leasehold.Client, name string) error {
+	work := func(context.Context, leasehold.Lease) error { return nil }
+	return client.WithLease(context.Background(), name, leasehold.Options{Wait: time.Minute}, work)
+}
+
 func TestOutageEndsALeaseAndPasses(t *testing.T) {
 	server, ctx := Start(t), context.Background()
 	lease, err := server.Client.Acquire(ctx, "x", leasehold.AcquireOptions{TTL: time.Second, Wait: time.Minute})
@@ -47,17 +52,13 @@ func TestOutageEndsALeaseAndPasses(t *testing.T) {
 	<-lease.Lost()
 	server.Resume()
 	expectError(t, lease.Release(ctx), leasehold.ErrLost)
-	_, err = server.Client.Acquire(ctx, "x", leasehold.AcquireOptions{Wait: time.Minute})
-	expectError(t, err, nil)
+	expectError(t, awaitLease(server.Client, "x"), nil)
 }
 
 func TestLeaseIsTransferredToAListedWaiter(t *testing.T) {
 	client, ctx, granted := Start(t).Client, context.Background(), make(chan error)
 	expectError(t, client.WithLease(ctx, "x", leasehold.Options{}, func(workCtx context.Context, lease leasehold.Lease) error {
-		go func() {
-			_, err := client.Acquire(ctx, "x", leasehold.AcquireOptions{Wait: time.Minute})
-			granted <- err
-		}()
+		go func() { granted <- awaitLease(client, "x") }()
 		for ; ; time.Sleep(10 * time.Millisecond) {
 			if waiters, err := client.Waiters(workCtx, "x"); err != nil {
 				return err

@@ -10,18 +10,37 @@ import (
 	"leasehold.invalid/leasehold"
 )
 
-func connect() *leasehold.Client { return must(leasehold.New(leasehold.Config{})) }
+// A holder keeps the leases that its calls need until its end.
+type holder struct {
+	*leasehold.Client
+	leases []leasehold.AcquiredLease
+}
 
-func prepare(client *leasehold.Client, call, name string, size int) operation {
+func connect() *holder { return &holder{Client: must(leasehold.New(leasehold.Config{}))} }
+
+func (h *holder) hold(name string) leasehold.Lease {
+	lease := must(h.Acquire(ctx, name, leasehold.AcquireOptions{}))
+	h.leases = append(h.leases, lease)
+	return lease
+}
+
+func (h *holder) Close() {
+	for _, lease := range h.leases {
+		_ = lease.Release(ctx) // A lease of an earlier row may have been lost.
+	}
+	h.Client.Close()
+}
+
+func prepare(client *holder, call, name string, size int) operation {
 	work := func(context.Context, leasehold.Lease) error { return nil }
 	switch call {
 	case "lock", "queue":
 		return func(int64) { check(client.WithLease(ctx, name, leasehold.Options{Wait: leasehold.Forever}, work)) }
 	case "save":
-		lease, content := must(client.Acquire(ctx, name, leasehold.AcquireOptions{})), []byte(strings.Repeat("x", size))
+		lease, content := client.hold(name), []byte(strings.Repeat("x", size))
 		return func(int64) { check(lease.Save(ctx, content)) }
 	case "check":
-		lease := must(client.Acquire(ctx, name, leasehold.AcquireOptions{}))
+		lease := client.hold(name)
 		return func(int64) { must(client.Check(ctx, name, lease.Token())) }
 	case "job":
 		return func(number int64) {

@@ -151,12 +151,12 @@ export class HeldLease implements Lease {
     const { cluster, ttlMs } = this.#tenure.claim;
     const startedAt = clock.now();
     const deadline = startedAt + (kind === "save" ? ttlMs : timeoutMs);
-    const beforeAttempt = () => this.#tenure.check();
     if (kind === "save") this.#recordProgress();
-    beforeAttempt();
-    const cancellation = new ChildController(options?.signal, this.#tenure.requestSignal);
+    const guard = kind === "save" ? this.#tenure.guardSave() : this.#tenure.guardRequest();
+    guard.check();
+    const cancellation = new ChildController(options?.signal, guard.signal);
     const { signal } = cancellation;
-    const request = { deadline, signal, cluster, ttlMs, silenceMs: silenceFor(ttlMs), beforeAttempt };
+    const request = { deadline, signal, cluster, ttlMs, silenceMs: silenceFor(ttlMs), beforeAttempt: guard.check };
     this.#turns ??= new Lane(clock, 1);
     let hasTurn = false;
     try {
@@ -167,7 +167,7 @@ export class HeldLease implements Lease {
       const end = claimEndOf(error);
       if (end) this.#tenure.handleClaimEnd(end, startedAt);
       // A loss has one error, whenever it occurs. That error does not say whether the write has taken effect (rule 15).
-      this.#tenure.check();
+      guard.check();
       // The cluster refuses an update even in the added time of a revocation.
       throw (end && this.#tenure.postponedLoss) ?? error;
     } finally {

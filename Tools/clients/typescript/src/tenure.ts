@@ -24,6 +24,12 @@ export interface TenureHandlers {
   onRevocation(tenure: Tenure, postponedLoss: LeaseLostError): void;
 }
 
+/** Ends a request under a lease. Call `check` before each attempt: it throws if the request must not continue. */
+export interface RequestGuard {
+  readonly signal: AbortSignal;
+  check(): void;
+}
+
 /** One holding of a lease. Once it has ended, nothing revives it (rule 3). */
 export class Tenure {
   readonly claim: Claim;
@@ -47,6 +53,8 @@ export class Tenure {
   #isGivenUp = false;
   #cancelTimer: Cancel = doNothing;
   #requests: AbortController | undefined;
+  /** Set once the interrupted work has begun its one exempt save. */
+  #exemptSave: AbortController | undefined;
 
   constructor(clock: Clock, claim: Claim, token: bigint, validUntil: number, handlers: TenureHandlers) {
     this.claim = claim;
@@ -79,10 +87,20 @@ export class Tenure {
     if (this.interruption) throw this.interruption;
   }
 
-  /** Ends the requests of the work at a loss or an interruption. Call `check` before you read it. */
-  get requestSignal(): AbortSignal {
+  /** Returns what ends a request of the work: a loss or an interruption. */
+  guardRequest(): RequestGuard {
     this.#requests ??= new AbortController();
-    return this.#requests.signal;
+    return { signal: this.#requests.signal, check: () => this.check() };
+  }
+
+  /** The first save after an interruption ends only with the renewals, so that a long step is not repeated (rule 27). */
+  guardSave(): RequestGuard {
+    if (!this.interruption || this.#exemptSave) return this.guardRequest();
+    this.#exemptSave = new AbortController();
+    const check = () => {
+      if (!this.needsRenewal()) this.check();
+    };
+    return { signal: this.#exemptSave.signal, check };
   }
 
   /** Shows the work a loss at the end of its grace. The loss counts only if the work does not return in time. */
@@ -108,6 +126,7 @@ export class Tenure {
   /** Ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends. */
   giveUp(): void {
     this.#isGivenUp = true;
+    this.#exemptSave?.abort(this.interruption);
   }
 
   extend(validUntil: number): void {
@@ -156,6 +175,7 @@ export class Tenure {
     this.#cancelTimer();
     this.#handlers.onLoss(this, this.loss);
     this.#requests?.abort(this.loss);
+    this.#exemptSave?.abort(this.loss);
   }
 
   /** Records that the work has ended. If the validity has passed by then, that is a loss. */

@@ -84,8 +84,9 @@ export interface AcquireOptions extends ValueOptions {
 /** The options of every call that runs work under a lease. Its signal begins an orderly stop. */
 export interface WorkOptions extends HolderOptions {
   /**
-   * How long the work may continue after `stopping` without an interruption. Then the lease is unusable, and the
-   * work is overdue unless it returns within 1 s. Overdue work sees the loss `hung`, but its lease is still renewed.
+   * How long the work may continue after `stopping` without an interruption. Then the lease is unusable except for
+   * one save, and the work is overdue unless it returns within 1 s. Overdue work sees the loss `hung`, but its lease is
+   * still renewed.
    * Default: 0, so an orderly stop interrupts at once, and the work is overdue after 10 s.
    */
   graceMs?: number | undefined;
@@ -221,6 +222,7 @@ export interface Lease {
   /**
    * Writes the record, at most 16 KiB. Saves take turns, and still work in an orderly stop. In an outage, a save
    * retries while the lease is valid, for one TTL at most. After a loss, the next holder may find either record.
+   * The first save after the end of a grace, or of overdue work, succeeds while the lease is renewed. Later ones fail.
    * @throws `LeaseLostError`; `version_mismatch` if another holder of a shared lease has saved first.
    */
   save(content: Data, options?: CallOptions): Promise<void>;

@@ -55,7 +55,8 @@ for (const [kind, call, reason] of [
     await session.close(clock.now());
     assert.equal(clock.foreground.size, 0);
     assert.throws(run.lease.check, { reason: "hung" });
-    await assert.rejects(run.lease.save("1"), { reason: "hung" });
+    await run.lease.save("1");
+    await assert.rejects(run.lease.save("2"), { reason: "hung" });
     assert.deepEqual([run.lease.isLost, run.lease.validForMs], [true, 0]);
     await clock.advance(50_000);
     assert.deepEqual([lastRenewal(sent, "g/0"), releasesOf(sent, "g/0")], [60_000, []]);
@@ -100,7 +101,8 @@ for (const [reason, progressTimeoutMs, answerLater] of [
     run.controller.abort();
     await clock.advance(10_000);
     await run.session.close(clock.now());
-    // Calls that fail are no progress.
+    // Neither the exempt save nor calls that fail are progress.
+    await lease.save("1");
     while (clock.now() < 30_000) {
       assert.throws(lease.check, { reason: "hung" });
       await assert.rejects(lease.save("1"), { reason: "hung" });
@@ -126,6 +128,39 @@ test("the start and the end of a save in an outage are progress", async () => {
   await clock.advance(10_000);
   // The save has failed after one TTL, at 5 s.
   assert.deepEqual([save.error.code, losses], ["outcome_unknown", [["hung", 8500]]]);
+});
+
+test("the first save after the grace outlasts the second in which the work becomes overdue", async () => {
+  const answer = (attempt) => (attempt.path.startsWith("record") && attempt.at < 2000 ? SILENT : healthy(attempt));
+  const { clock, controller, lease } = await startWork({ graceMs: 500 }, { answer });
+  controller.abort();
+  const saves = [observe(lease.save("before"))];
+  await clock.advance(500);
+  await assert.rejects(lease.update("1"), { reason: "hung" });
+  saves.push(observe(lease.save("first")), observe(lease.save("second")));
+  await clock.advance(3000);
+  assert.deepEqual(
+    saves.map((save) => ("value" in save ? "saved" : save.error.reason)),
+    ["hung", "saved", "hung"],
+  );
+  assert.equal(lease.record.text, "first");
+});
+
+test("the exempt save fails as soon as the renewals end", async () => {
+  for (const [progressTimeoutMs, answerOther] of [
+    [1000, healthy],
+    [undefined, revoking("a")],
+  ]) {
+    for (const startsAt of [500, 1000]) {
+      const answer = (attempt) => (attempt.path.startsWith("record") ? SILENT : answerOther(attempt));
+      const { clock, controller, lease } = await startWork({ graceMs: 500, progressTimeoutMs }, { answer });
+      controller.abort();
+      await clock.advance(startsAt);
+      const save = observe(lease.save("1"));
+      await clock.advance(1000 - startsAt);
+      assert.equal(save.error.code, "lost");
+    }
+  }
 });
 
 test("a delayed loss policy applies to overdue work", async () => {

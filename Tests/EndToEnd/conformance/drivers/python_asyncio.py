@@ -153,10 +153,10 @@ def serve(loop):
 async def main():
     loop, is_terminated = asyncio.get_running_loop(), asyncio.Event()
     loop.add_signal_handler(signal.SIGTERM, is_terminated.set)
-    async with client:
-        write("ready")
-        threading.Thread(target=serve, args=[loop], daemon=True).start()
-        await is_terminated.wait()
+    write("ready")
+    threading.Thread(target=serve, args=[loop], daemon=True).start()
+    await is_terminated.wait()
+    await client.close()
     await asyncio.gather(*(call.task for call in calls.values()), return_exceptions=True)
 
 

@@ -132,7 +132,7 @@ def serve():
 
 
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
-with create_client(leasehold.Client) as client:
+with contextlib.closing(create_client(leasehold.Client)) as client:
     write("ready")
     threading.Thread(target=serve, daemon=True).start()
     signal.sigwait([signal.SIGTERM])

@@ -21,7 +21,7 @@ Result = TypeVar("Result")
 
 
 class AsyncClient(BaseClient):
-    """Connects to a cluster, and never blocks the event loop. `async with AsyncClient()` closes it at the end.
+    """Connects to a cluster, and never blocks the event loop. `async with` ends as `with Client()` does.
 
     It belongs to no event loop, so it can be created at import. Every call can be cancelled.
     """
@@ -34,11 +34,12 @@ class AsyncClient(BaseClient):
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self.close()
+        session, command = self._begin_close(asyncio.current_task(), releases_acquired=True)
+        await session.clean_up_async(command)
 
     async def close(self) -> None:
         """Like `Client.close`. It cancels work that has no `grace`, whose block then raises `stopped`."""
-        session, command = self._begin_close(asyncio.current_task())
+        session, command = self._begin_close(asyncio.current_task(), releases_acquired=False)
         await session.clean_up_async(command)
 
     async def acquire(

@@ -231,13 +231,13 @@ class BaseClient:
         group = Group(options, check_integer(count, "count", _MAX_PARTITIONS), random_id())
         return GroupRun(lambda: (self._session(), group), self._allows_blocking)
 
-    def _begin_close(self, task: asyncio.Task[Any] | None) -> tuple[Session, Command]:
+    def _begin_close(self, task: asyncio.Task[Any] | None, releases_acquired: bool) -> tuple[Session, Command]:
         session = self._session()
         session.is_closed = True
         # Work can await `to_thread(client.close)`. A task that has only inherited the context of the work must wait.
         enclosing = frozenset(entered_blocks() if task is None else ())
         caller = identify(session.runtime.owner(), task)._replace(enclosing=enclosing)
-        return session, lambda core, ticket, now: core.close(caller, ticket, now)
+        return session, lambda core, ticket, now: core.close(caller, ticket, now, releases_acquired)
 
 
 def put_record_call(name: str, content: str | bytes, version: int | None, ttl: float | None) -> calls.Call[int]:

@@ -20,7 +20,9 @@ Result = TypeVar("Result")
 
 
 class Client(BaseClient):
-    """Connects to a cluster, and blocks the calling thread. `with Client() as client` closes it at the end.
+    """Connects to a cluster, and blocks the calling thread.
+
+    The end of `with Client() as client` closes it, and also releases the leases from `acquire`.
 
     The results of `lease`, `leases`, `register`, `watch` and `observe` do not block in `async with`.
     """
@@ -33,7 +35,8 @@ class Client(BaseClient):
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.close()
+        session, command = self._begin_close(None, releases_acquired=True)
+        session.clean_up(command)
 
     def close(self) -> None:
         """Stops everything that this client does in this process. A signal handler can call this.
@@ -42,8 +45,10 @@ class Client(BaseClient):
         The call waits until the work has returned or is overdue, except for the work of its own thread, and then for
         the releases, until 1 s has passed in which none has ended a claim. A lease is renewed until its work returns,
         even after this call has returned.
+
+        A lease from `acquire` is neither released nor renewed. It stays usable until `release`, or its validity ends.
         """
-        session, command = self._begin_close(None)
+        session, command = self._begin_close(None, releases_acquired=False)
         session.clean_up(command)
 
     def acquire(
@@ -57,9 +62,10 @@ class Client(BaseClient):
         shared: bool = False,
         lock_delay: float = 0.0,
     ) -> AcquiredLease:
-        """Acquires a lease without a block. It is renewed until its `release`, or until `close` releases it.
+        """Acquires a lease without a block. It is renewed until its `release`, or until `close`.
 
-        Stop the work before either. The arguments and errors are those of `lease`.
+        Stop the work before `release`. After `close`, the work must end within `valid_for`, and still call `release`.
+        The arguments and errors are those of `lease`.
         """
         options = lease_options(
             name, ttl, wait, value=value, capacity=capacity_of(capacity, shared), lock_delay=lock_delay

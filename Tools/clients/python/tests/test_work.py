@@ -332,8 +332,6 @@ class WorkTests(ClientTest):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             pool.submit(self.client.acquire("b").release).result()
         self.assertEqual([claim.token for claim in self.cluster.live()], [token])
-        self.client.close()
-        self.assertEqual(self.cluster.live(), [])
 
     def test_job_that_the_program_has_stopped_is_no_success(self):
         with self.assertRaisesRegex(LeaseholdError, "no success"):

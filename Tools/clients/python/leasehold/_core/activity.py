@@ -75,6 +75,10 @@ class Activity:
     def handle_cleanup_end(self, now: float) -> None:
         """Called when the cleanup has ended, and when its caller stops waiting for it."""
 
+    def handle_close(self, error: LeaseholdError, releases_acquired: bool, now: float) -> None:
+        """Follows `Core.close`."""
+        self.interrupt(error, now)
+
     def handle_exit(self, now: float) -> None:
         """Prepares for the end of the process."""
         self.interrupt(LeaseholdError("stopped", "the process is ending"), now)

@@ -23,7 +23,7 @@ from .claim import (
 from .cleanups import Cleanups
 from .errors import HeldError, LeaseholdError, Revocation, ends_wait, parse_revocation
 from .instances import random_id
-from .messages import Completed, Effect, Lost, Notice, encode_json, encode_value, format_duration
+from .messages import Changed, Completed, Effect, Lost, Notice, encode_json, encode_value, format_duration
 from .records import read_record
 from .renewals import RENEWAL_TIMEOUT, renew_together
 from .requests import MAX_SILENCE, Request, RequestTable, Result
@@ -143,7 +143,13 @@ class ClaimTable:
         elif claim.phase is Phase.HELD and ending.is_loss:
             self._stop_renewing(claim, now)
             error, ticket = ending.error(claim.options.name), claim.early_loss_ticket
-            self._effects.append(Lost(claim.context, error) if ticket is None else Completed(ticket, error=error))
+            if ticket is not None:
+                self._effects.append(Completed(ticket, error=error))
+            elif ending.reason == "client_stopped":
+                # The warning of `close` has announced this loss.
+                self._effects.append(Changed(claim.context))
+            else:
+                self._effects.append(Lost(claim.context, error))
             if claim.loss_ticket is not None:
                 self._effects.append(Completed(claim.loss_ticket, error=error))
 
@@ -544,9 +550,9 @@ class ClaimTable:
 
     def _handle_held_batch(self, answers: list[tuple[Claim, Status | None]], result: Result, now: float) -> None:
         answers = [answer for answer in answers if answer[0].phase in (Phase.HELD, Phase.READING)]
-        if result.error is not None and answers:
-            others = f" and {len(answers) - 1} more leases" if len(answers) > 1 else ""
-            self._effects.append(Notice(f"cannot renew {answers[0][0].options.name}{others}: {result.error}"))
+        if result.error and (names := [claim.options.name for claim, _ in answers if not claim.is_left_to_expire]):
+            others = f" and {len(names) - 1} more leases" if len(names) > 1 else ""
+            self._effects.append(Notice(f"cannot renew {names[0]}{others}: {result.error}"))
         for claim, status in answers:
             if claim.tenure:
                 self._handle_renewal(claim, claim.tenure, status or Status(), result.started_at, now)

@@ -40,6 +40,7 @@ class Core(Tables):
         self._closes: dict[Any, list[Activity]] = {}
         #: The tickets of `close` that now wait for the cleanups.
         self._closing_flushes: set[Any] = set()
+        self._is_closed = False
 
     @property
     def next_timer(self) -> float:
@@ -48,8 +49,10 @@ class Core(Tables):
 
     @property
     def is_idle(self) -> bool:
-        """Whether the core has no activity, no claim and no request."""
-        return not self._activities and self.claims.is_empty and self.next_timer == math.inf
+        """Whether the core needs nothing until its next command."""
+        # A closed client can keep lost leases from `acquire`, whose `release` may never come.
+        is_unused = self._is_closed or (not self._activities and self.claims.is_empty)
+        return is_unused and self.next_timer == math.inf
 
     def take_effects(self) -> list[Effect]:
         """Returns what the driver must do, in order."""
@@ -177,15 +180,16 @@ class Core(Tables):
         self._ending_activities[ticket] = activity
         self.flush(ticket, now)
 
-    def close(self, caller: Caller, ticket: Any, now: float) -> None:
+    def close(self, caller: Caller, ticket: Any, now: float, releases_acquired: bool = False) -> None:
         """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end.
 
         The ticket is completed as by `flush`, once all work but the caller's has returned or is overdue. It also waits
-        for as long as the cleanups keep ending claims.
+        for as long as the cleanups keep ending claims. Only `releases_acquired` ends leases that have no block.
         """
+        self._is_closed = True
         error = LeaseholdError("stopped", "the client was closed")
         for activity in list(self._activities):
-            activity.interrupt(error, now)
+            activity.handle_close(error, releases_acquired, now)
         self.calls.fail_all(error, now)
         self._await_work(caller, ticket, now)
 

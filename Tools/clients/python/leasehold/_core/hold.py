@@ -373,15 +373,28 @@ class Hold(Activity):
 
 
 class DetachedHold(Hold):
-    """A lease without a block. It has no work to wait for, so `close` releases it."""
+    """A lease without a block. `close` cannot know whether work runs under it, so it neither waits nor releases."""
 
     @property
     def delays_close(self) -> bool:
         return False
 
-    def interrupt(self, error: LeaseholdError, now: float) -> None:
-        super().interrupt(error, now)
-        self.core.end(self, 0.0, None, now)
+    def handle_close(self, error: LeaseholdError, releases_acquired: bool, now: float) -> None:
+        is_first = self.interruption is None
+        self.interrupt(error, now)
+        if releases_acquired or not self.tenures:
+            self.core.end(self, 0.0, None, now)
+        elif is_first and self.tenures[0].ending(now) is None:
+            self._leave_to_expire(self.claims[0], self.tenures[0], now)
+
+    def _leave_to_expire(self, claim: Claim, tenure: Tenure, now: float) -> None:
+        tenure.has_outlived_client = True
+        self.core.claims.leave_to_expire(claim, now)
+        text = (
+            f'the client was closed while it held the lease "{tenure.name}" from acquire(); the lease is no longer '
+            f"renewed, so finish its work within {tenure.held_until - now:.1f} s, and call release()"
+        )
+        self.core.effects.append(Notice(text))
 
     def handle_exit(self, now: float) -> None:
         # A held lease expires, because a daemon thread may use it until the process has ended.

@@ -47,6 +47,8 @@ class Tenure:
         #: The loss that follows the added time of a revocation, or an earlier release. Only the core sets it.
         self.postponed_loss: Ending | None = None
         self._loss_at = math.inf
+        #: Whether `close` has ended the renewals. Only the core sets it.
+        self.has_outlived_client = False
         self._ending: dict[None, Ending] = {}
         #: Why the renewals for overdue work have ended.
         self._overdue_ending: dict[None, Ending] = {}
@@ -82,6 +84,8 @@ class Tenure:
     def _expiration(self, now: float) -> Ending:
         if self.postponed_loss is not None:
             return self.postponed_loss
+        if self.has_outlived_client:
+            return Ending("client_stopped", True)
         # A running client makes an attempt in each fifth of the TTL.
         if max(now - self._active_at, self._longest_gap) >= self._ttl / 2:
             return Ending("process_paused", True)

@@ -96,8 +96,9 @@ class Server:
     def close(self) -> None:
         """Closes `client`, stops the server, and deletes its data."""
         try:
-            self.resume()
-            self.client.close()
+            # Unlike `close`, this also ends the leases from `acquire`, which must not outlive their server.
+            with self.client:
+                self.resume()
         finally:
             _test_servers.running.discard(self.endpoints)
             self._terminate()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
+from concurrent.futures import Future
 from types import FrameType
 from typing import Any, Callable, Generic, Sequence, TypeVar, cast
 
@@ -14,11 +15,14 @@ from ._callers import current_task, identify
 from ._core import cleanups
 from ._core.activity import Activity
 from ._core.claim import Caller
+from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.group import PartitionHold
 from ._core.hold import Hold, Outcome, WorkState
 from ._core.membership import Membership
+from ._core.messages import Completed
 from ._core.tenure import Ending, Tenure
+from ._executor_calls import abandoned_calls, call_when_done, watch_executor_calls
 from ._failures import failure_reason
 from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, BaseLease, Lease, Partition, Registration
 from ._runtime import wake_listeners
@@ -146,8 +150,11 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
     """Holds leases."""
 
     _started_at = 0.0
+    #: The executor calls for which the release waits.
+    _abandoned_calls: Sequence[Future[Any]] = ()
 
     def _identify(self, thread: Any, task: asyncio.Task[Any] | None) -> Caller:
+        watch_executor_calls()
         return identify(thread, task, self._activity)
 
     def _stop_work(self) -> bool:
@@ -181,7 +188,12 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
         reason = failure_reason(hold, error, ending, self._stop_cause(error, is_undisturbed))
         for claim in hold.claims:
             claim.failure_reason = reason
-        loss = self._first_loss(lambda tenure: tenure.finish(now))
+        # Work that returns by itself has given its calls up on purpose, for example after a timeout.
+        has_returned = is_undisturbed and error is None and ending is None
+        if hold.executor_calls and not has_returned:
+            self._abandoned_calls = abandoned_calls(hold)
+            hold.outlives_block = bool(self._abandoned_calls)
+        loss = self._first_loss(lambda tenure: tenure.finish(now, keeps_renewals=hold.outlives_block))
         wake_listeners(hold)
         if any(tenure.is_transferred for tenure in hold.tenures):
             state = WorkState.TRANSFERRED
@@ -195,6 +207,19 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
         if is_stopped or loss or not (error is None or isinstance(error, Exception)):
             seconds = min(seconds, cleanups.PATIENCE)
         return max(_MIN_RELEASE_SECONDS, seconds)
+
+    def _end_command(self, seconds: float) -> Command:
+        end, session, hold = super()._end_command(seconds), self._session, self._activity
+        if not hold.outlives_block:
+            return end
+
+        def leave_block(core: Core, ticket: Any, now: float) -> None:
+            hold.outlive_block(now)
+            if ticket is not None:
+                core.effects.append(Completed(ticket))
+
+        call_when_done(self._abandoned_calls, lambda: session.notify(end))
+        return leave_block
 
     def _stop_cause(self, error: BaseException | None, is_undisturbed: bool) -> str | None:
         """Returns why the work was asked to stop, or None."""

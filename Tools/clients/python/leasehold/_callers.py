@@ -38,7 +38,7 @@ def start_child(coroutine: Coroutine[Any, Any, Value], name: str) -> asyncio.Tas
 
 def entered_blocks() -> dict[weakref.ref[Hold], Hold]:
     """Returns the running blocks of this context, by their marks. Another thread or task may have entered them."""
-    return {mark: one for mark in _entered.get() if (one := mark()) and not one.has_ended}
+    return {mark: one for mark in _entered.get() if (one := mark()) and not one.has_ended and not one.outlives_block}
 
 
 def _is_inside(hold: Hold) -> bool:

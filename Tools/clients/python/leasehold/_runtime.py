@@ -284,7 +284,7 @@ class Runtime:
 
     def _end_dropped_activity(self, block: BlockReference) -> None:
         core, now = block.session.core, _system.now()
-        if not block.activity.has_ended:
+        if not block.activity.has_ended and not block.activity.outlives_block:
             self._sessions[block.session] = None
             held = [claim for claim in block.activity.claims if claim.tenure and not claim.tenure.ending(now)]
             for claim in held:

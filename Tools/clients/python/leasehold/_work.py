@@ -116,7 +116,13 @@ class Campaign:
         while hold := self._hold:
             block = _block_for(self._session, hold)
             result = await _run_in_child(block, self._attempt(block, hold, body), hold.options.name)
+            if self._hold is not None and hold.outlives_block:
+                await self._await_end(hold)
         return result
+
+    async def _await_end(self, hold: Hold) -> None:
+        # After a loss, the cluster would grant the lease again while a call of the earlier attempt still runs.
+        await self._session.wait_until_async(hold, lambda: hold.has_ended or self._session.is_closed)
 
     async def _attempt(
         self, block: LeaseBlock, hold: Hold, body: Callable[[AsyncLease], Awaitable[Result]]

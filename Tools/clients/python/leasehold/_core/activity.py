@@ -22,6 +22,8 @@ class Activity:
         self.interruption: LeaseholdError | None = None
         #: Whether `Core.end` or a failure of the client has ended it. Any thread can read it.
         self.has_ended = False
+        #: Whether its block has ended, but has left work behind. `Core.end` then follows that work. The caller sets it.
+        self.outlives_block = False
         #: The claims whose cleanup the end waits for.
         self.claims: list[Claim] = []
         #: The driver wakes these objects after a loss, and after the effect `Changed`. Any thread can add some.

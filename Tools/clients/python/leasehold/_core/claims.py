@@ -171,7 +171,7 @@ class ClaimTable:
             self._stop_operation_of_work(claim, now)
 
     def mark_overdue(self, claim: Claim, tenure: Tenure, now: float) -> bool:
-        """Like `interrupt`, but the work and its caller see a loss. Returns False if the tenure has ended before."""
+        """Like `interrupt`, but the work and its caller see a loss. Returns False if the renewals have ended."""
         is_overdue = tenure.mark_overdue(now)
         if is_overdue:
             self._stop_operation_of_work(claim, now)

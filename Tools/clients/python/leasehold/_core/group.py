@@ -226,7 +226,9 @@ class Group(Membership):
         if not self.is_running:
             return
         ending = hold.tenures[0].ending(now) if hold.tenures else None
-        if hold.options.work.stops_on_error and ending and ending.reason == "hung":
+        # Work that outlives its block can hang after the tenure has ended.
+        has_hung = any(cause and cause.reason == "hung" for cause in (ending, hold.loss))
+        if hold.options.work.stops_on_error and has_hung:
             self.hang = LeaseLostError(hold.options.name, "hung")
         if self.hang or (hold.options.work.stops_on_error and hold.outcome.has_failed):
             self.interrupt(LeaseholdError("stopped", f"the work of {hold.options.name} has failed"), now)

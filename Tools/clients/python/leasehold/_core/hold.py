@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Sequence
 
 from . import calls
 from .activity import Activity
-from .claim import Claim, Options, end_reason
+from .claim import Caller, Claim, Options, end_reason
 from .core import Core
 from .errors import HeldError, LeaseholdError, LeaseLostError, parse_revocation
 from .messages import Changed, Completed, LossPolicyDue, Notice
@@ -76,6 +76,8 @@ class Hold(Activity):
         self.progress_at = math.inf
         #: The driver's task that has begun a transfer.
         self.transferring_task: Any = None
+        #: The driver's unfinished calls on other threads that have begun inside the block, each with its future.
+        self.executor_calls: dict[Any, Any] = {}
         #: Only the caller sets it. Its state is final before the end.
         self.outcome = Outcome()
         #: The first loss that the core has noticed. Any thread can read it.
@@ -121,6 +123,14 @@ class Hold(Activity):
             self._fail(LeaseholdError("stopped", f"the wait for {self.names[0]} was given up"), now)
         if self.has_unconfirmed_success:
             self.core.timers.set(self._warn_of_slow_success, now + _SLOW_SUCCESS_SECONDS)
+
+    def outlive_block(self, now: float) -> None:
+        """Supervises the work that the block has left behind, as after a stop."""
+        # The task of the block is free again, so its `close` must wait for this work like any other.
+        self.caller = Caller()
+        # A revocation alone makes no work overdue. The grace then begins at the loss.
+        if self.postponed_loss is None:
+            self._begin_grace(now)
 
     def handle_cleanup_end(self, now: float) -> None:
         self.core.timers.discard(self._warn_of_slow_success)

@@ -17,14 +17,15 @@ class Ending(NamedTuple):
     is_loss: bool
     last_attempt: FailedAttempt | None = None
     revocation: Revocation | None = None
+    #: Whether it has ended only for its work and its caller. The client goes on renewing until the work has returned.
+    is_renewed: bool = False
 
     def error(self, name: str) -> LeaseLostError:
         """The error for a use of the lease with this name."""
         return LeaseLostError(name, self.reason, self.last_attempt, self.revocation)
 
 
-#: Ends a tenure for its work, but not for the client, which goes on renewing. Compared by identity.
-_OVERDUE = Ending("hung", True)
+_OVERDUE = Ending("hung", True, is_renewed=True)
 
 
 class Tenure:
@@ -50,8 +51,8 @@ class Tenure:
         #: Whether `close` has ended the renewals. Only the core sets it.
         self.has_outlived_client = False
         self._ending: dict[None, Ending] = {}
-        #: Why the renewals for overdue work have ended.
-        self._overdue_ending: dict[None, Ending] = {}
+        #: Why the renewals have ended, if they have outlasted `_ending`.
+        self._renewals_ending: dict[None, Ending] = {}
         self._is_interrupted = False
         self._is_finished = False
         self._late_save: dict[None, object] = {}
@@ -102,29 +103,33 @@ class Tenure:
         return self.ending(now) or (Ending("hung", True) if self._is_interrupted else None)
 
     def ending_for_renewals(self, now: float) -> Ending | None:
-        """Like `ending`, but None for as long as the lease of overdue work is still held."""
+        """Like `ending`, but None for as long as the lease is held for work that is overdue or outlives its block."""
         ending = self.ending(now)
-        if ending is not _OVERDUE:
+        if ending is None or not ending.is_renewed:
             return ending
         if now >= self.held_until:
-            return self._overdue_ending.setdefault(None, self._expiration(now))
-        return self._overdue_ending.get(None)
+            return self._renewals_ending.setdefault(None, self._expiration(now))
+        return self._renewals_ending.get(None)
 
     def take_late_save(self, now: float) -> bool:
         """Whether a save may begin although the work can no longer use the lease. True at most once (rule 27)."""
-        attempt = object()
-        return self.ending_for_renewals(now) is None and self._late_save.setdefault(None, attempt) is attempt
+        attempt, is_held = object(), not self._is_finished and self.ending_for_renewals(now) is None
+        return is_held and self._late_save.setdefault(None, attempt) is attempt
 
     def _end(self, ending: Ending, now: float) -> Ending:
         """Ends the tenure and its renewals. Returns the first reason for the end of the renewals."""
-        first = self.ending(now) or self._ending.setdefault(None, ending)
-        if first is not _OVERDUE:
+        first = self._end_for_work(ending, now)
+        if not first.is_renewed:
             return first
-        return self.ending_for_renewals(now) or self._overdue_ending.setdefault(None, ending)
+        return self.ending_for_renewals(now) or self._renewals_ending.setdefault(None, ending)
+
+    def _end_for_work(self, ending: Ending, now: float) -> Ending:
+        return self.ending(now) or self._ending.setdefault(None, ending)
 
     def mark_overdue(self, now: float) -> bool:
-        """Lets the work and its caller see a hang, while the renewals go on. Returns False if the tenure has ended."""
-        return (self.ending(now) or self._ending.setdefault(None, _OVERDUE)) is _OVERDUE
+        """Lets the work and its caller see a hang, while the renewals go on. Returns False if they have ended."""
+        self._end_for_work(_OVERDUE, now)
+        return self.ending_for_renewals(now) is None
 
     def interrupt(self) -> None:
         """Makes the lease unusable for its work. The lease is still held and renewed."""
@@ -140,12 +145,17 @@ class Tenure:
         """Whether it has ended without a loss or a transfer."""
         return self._ending.get(None) == Ending("released", False)
 
-    def finish(self, now: float, reason: str = "released") -> Ending:
-        """Ends the tenure, without a loss unless one was postponed. Returns the first ending."""
+    def finish(self, now: float, reason: str = "released", keeps_renewals: bool = False) -> Ending:
+        """Ends the tenure, without a loss unless one was postponed. Returns the first ending.
+
+        With `keeps_renewals`, the lease stays held until a second call.
+        """
         ending = Ending("transferred" if self.is_transfer_planned else reason, False)
         if ending.reason == "released" and self.postponed_loss is not None:
             ending = self.postponed_loss
         self._is_finished = True
+        if keeps_renewals and ending.reason != "transferred":
+            return self._end_for_work(ending._replace(is_renewed=True), now)
         self._end(ending, now)
         return self._ending[None]
 

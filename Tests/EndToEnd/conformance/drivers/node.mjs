@@ -67,7 +67,9 @@ class Work {
   }
 
   interrupt(by, error) {
-    const isLoss = error instanceof LeaseLostError && this.leases.some((lease) => lease.isLost);
+    // A revocation with added time interrupts the work before the loss.
+    const isLost = error?.reason === "revoked" || this.leases.some((lease) => lease.isLost);
+    const isLoss = error instanceof LeaseLostError && isLost;
     if (!this.hasEnded) this.emit("interrupted", { by, reason: isLoss ? error.reason : null });
     this.end();
   }

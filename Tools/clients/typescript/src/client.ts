@@ -26,7 +26,7 @@ import {
   DEFAULT_TTL_MS,
   resolveSettings,
 } from "./settings.js";
-import { ChildController, Completion, doNothing, onAbort, waitFor } from "./signals.js";
+import { ChildController, Completion, doNothing, waitFor } from "./signals.js";
 import { checkTestServers } from "./test-servers.js";
 import type {
   AcquiredLease,
@@ -74,6 +74,8 @@ export class ClusterClient {
   readonly #stop = new AbortController();
   /** The running calls, with the time that their work has to return. */
   readonly #calls = new Map<Promise<unknown>, number>();
+  /** The `release` of each lease from `acquire`, until it is called. */
+  readonly #releases = new Set<() => Promise<void>>();
   #closed: Promise<void> | undefined;
 
   constructor(options: ClientOptions = {}, environment: Record<string, string | undefined> = process.env) {
@@ -120,21 +122,21 @@ export class ClusterClient {
   }
 
   /**
-   * Acquires a lease without a block. Stop your work before you call its `release`.
+   * Acquires a lease without a block. Stop your work before you call its `release`. `close` does not release it.
    * @throws `HeldError` if the wait ends without a grant.
    */
   async acquire(name: string, options: AcquireOptions = {}): Promise<AcquiredLease> {
     checkOptions(options, ACQUIRE_KEYS);
     return this.#call(options, (signal) =>
       withScope(this.#session, [checkName(name)], holdOptions(options), signal, async (scope) => {
-        scope.runWithoutBlock();
+        scope.runWithoutBlock(this.#stop.signal);
         let released: Promise<void> | undefined;
         const release = () => {
-          unsubscribe();
+          this.#releases.delete(release);
           released ??= scope.release().then(doNothing);
           return released;
         };
-        const unsubscribe = onAbort(this.#stop.signal, release);
+        this.#releases.add(release);
         return Object.assign(scope.lease(name), { release, [Symbol.asyncDispose]: release });
       }),
     );
@@ -314,6 +316,9 @@ export class ClusterClient {
    *
    * The lease of overdue work is still renewed afterwards, and is released when the work settles. Those renewals do not
    * keep the process alive.
+   *
+   * A lease from `acquire` is neither released nor awaited, because its work may still run. Its `stopping` aborts, its
+   * renewals end, and the client warns. It stays usable until `release`, or until its validity ends.
    */
   close(): Promise<void> {
     const { clock } = this.#session;
@@ -325,9 +330,10 @@ export class ClusterClient {
     return this.#closed;
   }
 
-  /** Closes the client at the end of an `await using` block. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+  /** Releases the leases from `acquire`, and closes the client, at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const releases = [...this.#releases].map((release) => release());
+    await Promise.all([...releases, this.close()]);
   }
 
   /** Runs a call with a signal that aborts at its cancellation and at `close`. */

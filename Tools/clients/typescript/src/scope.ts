@@ -63,12 +63,12 @@ export class Scope {
   loss: LeaseLostError | undefined;
   readonly #session: Session;
   readonly #options: HoldOptions;
-  readonly #cancellation: AbortSignal;
   readonly #tenures: Tenure[] = [];
   readonly #leases = new Map<string, Lease>();
   readonly #transfers = new Map<Tenure, Promise<unknown>>();
   /** The subscriptions and timers that end with the work. */
   readonly #cancels: Cancel[] = [];
+  #cancellation: AbortSignal;
   #acquisition: Acquisition | undefined;
   #hasWorkStarted = false;
   /** The type of the error with which the work has failed. */
@@ -143,9 +143,14 @@ export class Scope {
     }
   }
 
-  /** Hands the lease to a caller of `acquire`, whose work runs until `release`. */
-  runWithoutBlock(): void {
+  /** Hands the lease to a caller of `acquire`, whose work runs until `release`. `closing` aborts at `close`. */
+  runWithoutBlock(closing: AbortSignal): void {
     this.#hasWorkStarted = true;
+    this.#endWork = this.#session.beginWork();
+    // The caller's signal cancels only the wait.
+    for (const cancel of this.#cancels.splice(0)) cancel();
+    this.#cancellation = closing;
+    this.#cancels.push(onAbort(closing, () => this.#endRenewalsAtClose(closing.reason)));
   }
 
   /** Returns the result of a plain block, or throws. A loss takes precedence (rule 3). */
@@ -284,6 +289,19 @@ export class Scope {
     this.signals.interrupt(releaseReason());
   }
 
+  /** The work may still run, so a release could let the next holder start beside it (rule 32). */
+  #endRenewalsAtClose(reason: unknown): void {
+    for (const tenure of this.#tenures.filter((each) => each.isHeld())) {
+      const { name } = tenure.claim;
+      tenure.giveUp("client_stopped");
+      const text =
+        `the client was closed while it holds ${name} from acquire; the lease is no longer renewed, and stays held ` +
+        "until it expires; call release() when the work has stopped";
+      this.#session.warn("work_still_running", name, text, undefined);
+    }
+    this.signals.askToFinish(reason);
+  }
+
   #handleGraceEnd(): void {
     for (const tenure of this.#tenures) tenure.interrupt();
     // If no lease is held any more, the work has already been interrupted.
@@ -295,7 +313,7 @@ export class Scope {
   #handleProgressTimeout(phase: WorkPhase, onHang: () => void): void {
     if (phase === "interrupted") {
       // The work still has the second after its grace to return without a hang.
-      for (const tenure of this.#tenures) tenure.giveUp();
+      for (const tenure of this.#tenures) tenure.giveUp("hung");
       return;
     }
     // After a loss, only a late return counts as a hang, because the whole process may have been paused.
@@ -359,7 +377,8 @@ export class Scope {
   #handleLoss(tenure: Tenure, loss: LeaseLostError): void {
     this.#session.renewer.remove(tenure);
     this.#recordLoss(loss);
-    this.#session.warn("lost", loss.leaseName, "", loss);
+    // `close` has already warned of this loss.
+    if (loss.reason !== "client_stopped") this.#session.warn("lost", loss.leaseName, "", loss);
   }
 
   /** Interrupts the work at the first loss, and then applies or schedules the loss policy (rule 29). */

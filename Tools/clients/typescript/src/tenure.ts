@@ -50,7 +50,8 @@ export class Tenure {
   /** Set when the holder gives the lease up. */
   #finishedAs: LossReason | undefined;
   #isOverdue = false;
-  #isGivenUp = false;
+  /** Set when the renewals end before the loss. */
+  #givenUpAs: "hung" | "client_stopped" | undefined;
   #cancelTimer: Cancel = doNothing;
   #requests: AbortController | undefined;
   /** Set once the interrupted work has begun its one exempt save. */
@@ -77,7 +78,7 @@ export class Tenure {
   }
 
   needsRenewal(): boolean {
-    return this.isHeld() && !this.#isGivenUp;
+    return this.isHeld() && !this.#givenUpAs;
   }
 
   check(): void {
@@ -115,7 +116,7 @@ export class Tenure {
    * must not start beside that work (rule 29). Returns the loss that the work sees, unless the lease has ended.
    */
   markOverdue(): LeaseLostError | undefined {
-    if (this.#isGivenUp) this.lose("hung");
+    if (this.#givenUpAs) this.lose(this.#givenUpAs);
     this.interrupt();
     if (!this.isHeld()) return undefined;
     this.#isOverdue = true;
@@ -124,9 +125,10 @@ export class Tenure {
   }
 
   /** Ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends. */
-  giveUp(): void {
-    this.#isGivenUp = true;
+  giveUp(reason: "hung" | "client_stopped"): void {
+    this.#givenUpAs = reason;
     this.#exemptSave?.abort(this.interruption);
+    if (this.isHeld()) this.#restartTimer();
   }
 
   extend(validUntil: number): void {
@@ -163,7 +165,7 @@ export class Tenure {
   /** A running client makes an attempt in each fifth of the TTL, so a gap of half of it is a pause. */
   #expire(): void {
     this.recordFailure();
-    if (this.#isGivenUp) this.lose("hung");
+    if (this.#givenUpAs) this.lose(this.#givenUpAs);
     else if (this.postponedLoss) this.lose("revoked", { revocation: this.postponedLoss.revocation });
     else if (this.#longestGapMs >= this.claim.ttlMs / 2) this.lose("process_paused");
     else this.lose("expired_locally", { lastAttempt: this.#failures?.explainLoss() });
@@ -185,12 +187,13 @@ export class Tenure {
     this.#cancelTimer();
   }
 
-  /** This timer keeps the process alive while the lease is held, unless the work is overdue. */
+  /** This timer keeps the process alive while the lease is held, unless the work is overdue or was given up. */
   #restartTimer(): void {
     const restartIfRenewed = () => {
       if (this.isHeld()) this.#restartTimer();
     };
     this.#cancelTimer();
-    this.#cancelTimer = this.#clock.at(this.validity.until, restartIfRenewed, this.#isOverdue);
+    const isBackground = this.#isOverdue || this.#givenUpAs !== undefined;
+    this.#cancelTimer = this.#clock.at(this.validity.until, restartIfRenewed, isBackground);
   }
 }

@@ -36,7 +36,8 @@ export interface ClientOptions {
 export interface Warning {
   /**
    * What has happened. `work_still_running` follows a loss if the work outlasts the delay of `onLoss`. It also reports
-   * overdue work, whose lease is still renewed, and then repeats at growing intervals.
+   * overdue work, whose lease is still renewed, and then repeats at growing intervals. At `close`, it reports each
+   * lease from `acquire` that was not released.
    */
   readonly kind: "lost" | "work_failed" | "work_still_running" | "request_failed" | "success_not_recorded";
   /** The name of the lease or group, or the prefix of a watch. Empty for a warning about credentials or certificates. */
@@ -248,7 +249,10 @@ export interface Partition extends Lease {
   readonly number: number;
 }
 
-/** A lease from `acquire`. It is renewed until `release`, or until the client closes. */
+/**
+ * A lease from `acquire`. It is renewed until `release`, or until the client closes. After `close`, it stays usable
+ * until its validity ends, and is then lost as `client_stopped`.
+ */
 export interface AcquiredLease extends Lease {
   /** Aborts both signals, and releases the lease. Call it after a loss too. It can be repeated, and never rejects. */
   release(): Promise<void>;

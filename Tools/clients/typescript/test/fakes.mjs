@@ -1,5 +1,8 @@
 // A clock and endpoints that the tests control.
 
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { text } from "node:stream/consumers";
 import { setImmediate } from "node:timers/promises";
 import { UnreachableError } from "../dist/failures.js";
 import { Heap } from "../dist/heap.js";
@@ -114,6 +117,21 @@ export function fakeSession(answer = healthy, { nodes = [0, 1, 2], clusterAt = (
   const onWarning = (warning) => warnings.push(warning);
   const session = new Session(clock, endpoints, { timeoutMs: 10_000, holder: "test", onWarning, ...options });
   return { clock, sent, closed, surveyed, session, warnings };
+}
+
+/** Serves HTTP on loopback until the test ends, with answers like those of `fakeSession`. */
+export async function fakeNode(t, answer = healthy) {
+  const sent = [];
+  const server = createServer(async (request, response) => {
+    const [path, content] = [request.url.split("/").at(-1), await text(request)];
+    const attempt = { path, headers: request.headers, body: request.method === "POST" && JSON.parse(content) };
+    if (path !== "cluster") sent.push(attempt);
+    const { status = 200, ...body } = path === "cluster" ? { cluster: "c1", log_time: "7" } : await answer(attempt);
+    response.writeHead(status, { "Leasehold-API": "1" }).end(JSON.stringify(body));
+  }).listen(0, "127.0.0.1");
+  t.after(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  return { endpoints: `http://127.0.0.1:${server.address().port}`, sent };
 }
 
 export const options = { ttlMs: 3000, waitMs: 0, capacity: 1 };

@@ -1,15 +1,13 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:http";
 import { createRequire } from "node:module";
-import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import { runJob } from "../dist/job.js";
 import { lead } from "../dist/lead.js";
 import { PartitionWorker } from "../dist/partition-worker.js";
 import { hold, holdOne } from "../dist/scope.js";
-import { count, fakeSession, grant, healthy, observe, options, refusal, SILENT } from "./fakes.mjs";
+import { count, fakeNode, fakeSession, grant, healthy, observe, options, refusal, SILENT } from "./fakes.mjs";
 
 /** Starts a call whose work runs until the test calls `finish`. `losses` lists the calls of the loss policy. */
 async function startWork(more, { answer, call = holdOne, name = "a" } = {}) {
@@ -193,24 +191,16 @@ test("the loss of one lease leaves the others renewed until the progress timeout
 
 /** Runs a program against a node that grants everything. Resolves to its requests after the acquire. */
 async function requestsAfterClose(t, workAfterClose) {
-  const paths = [];
-  const server = createServer(async (request, response) => {
-    const path = request.url.split("/").at(-1);
-    const body = request.method === "POST" ? await json(request) : undefined;
-    paths.push(path);
-    response.setHeader("Leasehold-API", "1");
-    response.end(JSON.stringify(path === "cluster" ? { cluster: "c1", log_time: "7" } : answerOf(path, body)));
-  }).listen(0, "127.0.0.1");
-  const answerOf = (path, body) => (path === "acquire" ? grant("a", 600_000) : healthy({ path, body }));
-  t.after(() => server.close());
-  await once(server, "listening");
+  const answer = (attempt) => (attempt.path === "acquire" ? grant("a", 600_000) : healthy(attempt));
+  const { endpoints, sent } = await fakeNode(t, answer);
   const program = `
     const { Client } = require(${JSON.stringify(createRequire(import.meta.url).resolve("leasehold"))});
-    const client = new Client({ endpoints: "http://127.0.0.1:${server.address().port}" });
+    const client = new Client({ endpoints: "${endpoints}" });
     const work = () => client.close().then(() => ${workAfterClose});
     client.withLease("a", { ttlMs: 600_000, graceMs: 1, progressTimeoutMs: 600_000 }, work).catch(() => {});`;
   const child = spawn(process.execPath, ["-e", program], { timeout: 30_000, killSignal: "SIGKILL" });
   assert.deepEqual(await once(child, "exit"), [0, null]);
+  const paths = sent.map(({ path }) => path);
   return paths.slice(paths.lastIndexOf("acquire") + 1);
 }
 

@@ -1,5 +1,6 @@
 """Planted bugs in the Python library. Each breaks one rule, and one test must catch it."""
 
+from conformance.wrong_clients_for_added_time import WRONG_CLIENTS_FOR_ADDED_TIME
 from conformance.wrong_clients_for_causes import WRONG_CLIENTS_FOR_CAUSES
 from conformance.wrong_clients_for_lone_endpoints import WRONG_CLIENTS_FOR_LONE_ENDPOINTS
 from conformance.wrong_clients_for_waiters import WRONG_CLIENTS_FOR_WAITERS
@@ -65,7 +66,6 @@ WRONG_CLIENTS = [
         "rule03_holder_learns_why_an_administrator_has_ended_its_lease",
         "'expired_locally' == 'revoked'",
         [(CLAIMS, "elif status.error and reason:", "elif False:")],
-        case="revoke",
     ),
     WrongClient(
         "rule04_renews_at_half_of_the_ttl",
@@ -279,14 +279,14 @@ WRONG_CLIENTS = [
         "rule11_releases_a_revoked_lease_at_once",
         "rule11_revoked_lease_is_released_when_its_work_has_stopped",
         "the next holder has not followed the end of the work",
-        [(CLAIMS, "claim.phase = Phase.LOST", "claim.phase = Phase.LOST; self.cleanups.release(claim, now)")],
+        [(CLAIMS, "if is_first:", "if is_first:\n                    self.cleanups.release(claim, now)")],
     ),
     WrongClient(
         "rule11_releases_without_a_signal",
         "rule11_work_is_signalled_before_the_release_after_a_result_and_after_an_error",
         "'is_valid': True",
         [
-            ("_core/tenure.py", "self._end(Ending(reason, False), now)", "return self.ending(now) or Ending(reason, False)"),
+            ("_core/tenure.py", "self._is_finished = True", "return self.ending(now) or ending"),
             ("_core/claims.py", 'block.\n            self.lose(claim, "expired_locally", now)', "block."),
         ],
     ),
@@ -638,6 +638,7 @@ WRONG_CLIENTS = [
         [(REQUESTS, "self._instances.retire(request.instance)", "pass")],
         case="key_reused",
     ),
+    *WRONG_CLIENTS_FOR_ADDED_TIME,
     *WRONG_CLIENTS_FOR_CAUSES,
     *WRONG_CLIENTS_FOR_LONE_ENDPOINTS,
     *WRONG_CLIENTS_FOR_WAITERS,

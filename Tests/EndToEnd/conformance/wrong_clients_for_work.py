@@ -56,6 +56,19 @@ WRONG_CLIENTS_FOR_WORK = [
         [("_work.py", "outcome.has_failed and options.work", "options.work")],
     ),
     WrongClient(
+        "rule27_accepts_every_late_save",
+        "rule29_lease_is_renewed_after_close_until_the_work_returns",
+        "did not fail with lost",
+        [("_core/tenure.py", " and self._late_save.setdefault(None, attempt) is attempt", "")],
+        case="hold",
+    ),
+    WrongClient(
+        "rule27_ends_the_late_save_of_overdue_work",
+        "rule27_save_after_the_grace_outlasts_the_second_in_which_the_work_becomes_overdue",
+        "has failed",
+        [("_core/claims.py", "if not claim.has_late_save:", "if True:")],
+    ),
+    WrongClient(
         "rule28_ends_at_the_first_error",
         "rule28_failed_leader_lets_a_standby_go_first_and_returns_with_the_committed_record",
         "has ended before its work started",
@@ -190,7 +203,7 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule31_counts_a_stopped_job_as_a_success",
         "rule31_job_that_was_stopped_is_no_success",
         "has ended before its work started",
-        [("_blocks.py", "is_undisturbed and error is None", "error is None")],
+        [("_blocks.py", "is_undisturbed and error is None and hold", "error is None and hold")],
         case="stopped",
     ),
     WrongClient(
@@ -240,6 +253,18 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule31_invalid_firing_time_is_refused",
         "did not fail with usage",
         [("_options.py", " or at is not None", "")],
+    ),
+    WrongClient(
+        "rule32_releases_an_acquired_lease_at_close",
+        "rule32_close_leaves_an_acquired_lease_usable_until_its_release",
+        "close has ended the lease",
+        [("_core/hold.py", "if releases_acquired or not self.tenures:", "if True:")],
+    ),
+    WrongClient(
+        "rule32_renews_an_acquired_lease_after_close",
+        "rule32_close_ends_the_renewals_of_an_acquired_lease",
+        "0 holders",
+        [("_core/hold.py", "True\n        self.core.claims.leave_to_expire(claim, now)", "True")],
     ),
     WrongClient(
         "rule32_signals_after_the_transfer",

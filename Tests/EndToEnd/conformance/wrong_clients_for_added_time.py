@@ -1,0 +1,38 @@
+"""The wrong clients for the added time of a revocation."""
+
+from harness.wrong_client import WrongClient
+
+ADDED_TIME = "_core/added_time.py"
+
+WRONG_CLIENTS_FOR_ADDED_TIME = [
+    WrongClient(
+        "rule03_adds_no_time",
+        "rule03_revoked_work_finishes_and_saves_within_the_added_time",
+        "the work was interrupted",
+        [(ADDED_TIME, "added_time < _MIN_ADDED_TIME", "True")],
+    ),
+    WrongClient(
+        "rule03_adds_too_much_time",
+        "rule03_revoked_work_ends_before_the_next_holder_starts",
+        "the work has no time to return after its loss",
+        [(ADDED_TIME, "now + added_time", "now + remaining")],
+    ),
+    WrongClient(
+        "rule03_trusts_the_added_time_in_an_outage",
+        "rule03_holder_that_is_cut_off_in_the_added_time_stops_within_its_ttl",
+        "the work has gone on without an answer of the cluster",
+        [(ADDED_TIME, "min(remaining, claim.options.ttl)", "min(remaining, 4 * claim.options.ttl)")],
+    ),
+    WrongClient(
+        "rule03_stops_renewing_in_the_added_time",
+        "rule03_revocation_at_once_ends_the_added_time",
+        "the client has not kept renewing",
+        [
+            (
+                "_core/claims.py",
+                "return self._schedule_renewal(claim, tenure, now)",
+                "tenure.extend(now + 10, now); return self._schedule(claim, math.inf, now)",
+            )
+        ],
+    ),
+]

@@ -128,7 +128,7 @@ def test_tenant_at_its_share_is_told_why_and_leaves_room_for_others(stage):
     error = first.failure(69, "state_full", "acquire", "first/a", keys=["largest"])
     assert error["largest"] == "requests" and "settings set state-bytes" in error["message"]
     caller = Caller(node.http_address, tls=cluster.client_identity("first"))
-    assert caller.post("acquire", 429, name="first/a")["error"] == "state_full"
+    assert caller.post("acquire", 429, name="first/a", ttl="15s")["error"] == "state_full"
     victim.value(None, "acquire", "victim/a")
     series = 'leasehold_identity_state_bytes{identity="client/first"}'
     wait_for(lambda: 49_000 < metrics(node).get(series, 0) < 51_000, 20, "the share in the metrics", 0.2)

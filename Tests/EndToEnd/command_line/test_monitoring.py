@@ -34,7 +34,7 @@ def cause_decisions(node):
     caller = Caller(node.http_address, tls=node.cluster.identity)
     kept = caller.post("acquire", name="kept", ttl="10m")
     caller.post("renew", name="kept", claim=kept["claim"])
-    caller.post("acquire", 409, name="kept")
+    caller.post("acquire", 409, name="kept", ttl="15s")
     caller.post("acquire", name="short", ttl="2s")
     caller.post("release", name="short", claim=caller.post("acquire", name="short", ttl="60s", wait="20s")["claim"])
 

@@ -190,7 +190,8 @@ def test_node_accepts_64_authorities(stage):
 
 def test_json_body_may_have_a_byte_order_mark(stage):
     url = f"http://{start_http(stage).nodes[1].http_address}{API}acquire"
-    assert '"token"' in processes.run(["curl", "-s", "--noproxy", "*", "--data-binary", '\ufeff{"name": "a"}', url], 10)[1]
+    body = '\ufeff{"name": "a", "ttl": "15s"}'
+    assert '"token"' in processes.run(["curl", "-s", "--noproxy", "*", "--data-binary", body, url], 10)[1]
 
 
 def test_empty_path_of_the_audit_log_is_refused(binary):

@@ -15,7 +15,7 @@ from harness.timing import wait_for
 def test_rule14_numbers_above_2_to_the_53_keep_all_digits(lab):
     driver, proxy = lab.start_behind_proxy()
     # The numbers of a new cluster have 16 digits, and are below 2^52. The client sees a 9 as their first digit.
-    digits = lab.caller().post("acquire", name=lab.name)["token"][:8]
+    digits = lab.caller().post("acquire", name=lab.name, ttl="15s")["token"][:8]
     proxy.replacement = (digits.encode(), b"9" + digits[1:].encode())
     calls = [driver.hold(f"{lab.name}/{number}") for number in range(8)]
     tokens = [call.started().token for call in calls]

@@ -46,8 +46,9 @@ def test_page_of_another_origin_can_neither_acquire_nor_read(browser, other_site
     page, port = browser.new_page(), other_site
     page.goto(f"http://{host}:{port}/")
     # Without CORS, the browser sends the request and only hides the response.
+    body = '{"name": "csrf", "ttl": "15s"}'
     with page.expect_response(f"**{API}acquire") as sent:
-        page.evaluate(FETCH, [f"http://{address}{API}acquire", {"method": "POST", "mode": "no-cors", "body": '{"name":"csrf"}'}])
+        page.evaluate(FETCH, [f"http://{address}{API}acquire", {"method": "POST", "mode": "no-cors", "body": body}])
     assert sent.value.status == 403, f"status of a POST from {host}:{port}"
     assert page.evaluate(FETCH, [f"http://{address}{API}leases", {}]) == "blocked", f"a read from {host}:{port}"
     assert caller.get(API + "lease/csrf")["holders"] == [], "holders after requests of foreign pages"

@@ -268,7 +268,7 @@ def test_empty_token_in_the_url_is_ignored(agent, name):
 
 
 def test_native_clients_cannot_acquire_or_transfer_below_consul(caller, name, lock):
-    assert caller.post("acquire", 400, name="consul/free")["error"] == "name_invalid", "error of an acquire"
+    assert caller.post("acquire", 400, name="consul/free", ttl="15s")["error"] == "name_invalid", "error of an acquire"
     (holder,) = caller.get(f"{API}lease/consul/{name}")["holders"]
     refusal = caller.post("transfer", 400, name=f"consul/{name}", claim=holder["claim"], to="c1")
     assert refusal["error"] == "name_invalid", "error of a transfer"

@@ -35,8 +35,14 @@ def test_validity_of_an_acquire_counts_from_its_request(caller, name):
     assert 50_000 < lease["valid_ms_from_request"] <= 60_000 + took, f"validity of 60 s: {lease}"
 
 
+def test_acquire_without_a_ttl_is_refused(caller, name):
+    error = caller.post("acquire", 400, name=name)
+    assert error["error"] == "usage" and "'ttl'" in error["message"], error
+    assert caller.get(f"{API}lease/{name}")["holders"] == [], "holders after the refusal"
+
+
 def test_acquire_of_a_held_lease_names_the_holder(caller, lease):
-    held = caller.post("acquire", 409, name=lease["name"])
+    held = caller.post("acquire", 409, name=lease["name"], ttl="15s")
     assert (held["error"], held["holder"], held["token"]) == ("held", "python", lease["token"]), "error"
 
 
@@ -59,7 +65,7 @@ def test_name_in_a_path_can_contain_a_slash(caller, name, lease, slash):
 
 
 def test_list_has_the_leases_with_a_prefix(caller, name, lease):
-    caller.post("acquire", name=f"{name}-outside")
+    caller.post("acquire", name=f"{name}-outside", ttl="15s")
     listed = caller.get(f"{API}leases?prefix={name}/&limit=5")
     assert ([found["name"] for found in listed["leases"]], listed["next"]) == ([lease["name"]], None), "list"
 
@@ -76,8 +82,8 @@ def test_check_refuses_a_stale_token(caller, lease):
 def test_readers_share_a_lease_and_check_reports_their_capacity(caller, name):
     tokens = [caller.post("acquire", name=name, ttl="10m", capacity="shared")["token"] for _ in range(2)]
     assert [caller.post("check", name=name, token=token)["capacity"] for token in tokens] == ["shared"] * 2
-    assert caller.post("acquire", 409, name=name)["error"] == "held", "a writer"
-    assert caller.post("acquire", 409, name=name, capacity="unlimited")["error"] == "capacity_mismatch", "a member"
+    assert caller.post("acquire", 409, name=name, ttl="15s")["error"] == "held", "a writer"
+    assert caller.post("acquire", 409, name=name, ttl="15s", capacity="unlimited")["error"] == "capacity_mismatch", "a member"
 
 
 def test_release_ends_the_claim_and_appears_in_the_history(caller, name, claim):

@@ -60,9 +60,9 @@ def test_10000_connections_get_their_answers_and_do_not_slow_down_native_clients
 
 @pytest.mark.alone
 def test_full_key_table_refuses_a_new_key_at_once_but_not_a_request_id(cluster):
-    address, body = cluster.leader().http_address, {"name": "busy"}
+    address, body = cluster.leader().http_address, {"name": "busy", "ttl": "1h"}
     caller = Caller(address)
-    caller.post("acquire", ttl="1h", **body)
+    caller.post("acquire", **body)
     content, batch = json.dumps(body).encode(), 500
 
     def fill(first):
@@ -80,11 +80,11 @@ def test_full_key_table_refuses_a_new_key_at_once_but_not_a_request_id(cluster):
     with concurrent.futures.ThreadPoolExecutor(100) as pool:
         list(pool.map(fill, range(0, KEYS, batch)))
     began = boot_time()
-    status, error = caller.ask("POST", API + "acquire", {"name": "free"}, Idempotency_Key="one more")
+    status, error = caller.ask("POST", API + "acquire", {"name": "free", "ttl": "15s"}, Idempotency_Key="one more")
     took = boot_time() - began
     assert status == 429 and took < 2, f"a key beyond the limit got {status} after {took:.1f} s: {error}"
     wait_for(lambda: metrics_of(caller)["leasehold_idempotency_keys"] == KEYS, 5, "the full table in the metrics")
-    post(address, "acquire", {"name": "free"}, Library(address).fields())
+    post(address, "acquire", {"name": "free", "ttl": "15s"}, Library(address).fields())
     say(f"with {KEYS} keys in use, another key got 429 after {milliseconds(took)}, and a request ID got its lease")
 
 

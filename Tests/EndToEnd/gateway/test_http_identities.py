@@ -90,7 +90,7 @@ def test_caller_without_rights_reads_the_status_and_gets_no_connection_to_a_node
     for options in (new_identity(cluster, "client/monitor"), {"tls": f"{cluster.certificates}/node-127.0.0.1"}):
         caller = Caller(address, **options)
         caller.get(API + "status")
-        caller.post("acquire", 403, name="jobs/a")
+        caller.post("acquire", 403, name="jobs/a", ttl="15s")
         assert metrics_of(caller)["leasehold_http_identities"] == 0, "callers with channels to the nodes"
 
 
@@ -153,7 +153,7 @@ def test_claim_id_of_another_identity_has_no_effect(shared_cluster, address, job
     owner, rival = Caller(address, **new_identity(shared_cluster)), new_identity(shared_cluster, "client/worker-3")
     other, waiting = Caller(address, **rival), Caller(address, **rival)
     lease = owner.post("acquire", name=job, ttl="10m")
-    waiting.send("POST", API + "acquire", {"name": job, "wait": "forever"})
+    waiting.send("POST", API + "acquire", {"name": job, "ttl": "15s", "wait": "forever"})
     [waiter] = wait_for(lambda: other.get(f"{API}lease/{job}?details=true")["queue"], 20, "the waiting caller")
     claim = {"name": job, "claim": lease["claim"]}
     for path, more in (("release", {}), ("renew", {}), ("update", {"value": "stolen"}), ("transfer", {"to": waiter["claim"]})):
@@ -178,7 +178,7 @@ def test_other_site_needs_a_listed_origin_and_a_credential(
 ):
     """A browser adds its certificate to the requests of any page."""
     fields = {"Authorization": f"Bearer {secret}"} if has_credential else {}
-    status, _ = with_certificate.ask(method, API + "acquire", {"name": job}, Origin=origin, **fields)
+    status, _ = with_certificate.ask(method, API + "acquire", {"name": job, "ttl": "15s"}, Origin=origin, **fields)
     allowed = with_certificate.response.getheader("Access-Control-Allow-Origin")
     assert (status, allowed) == expected, f"response to {method} from {origin} with {list(fields)}"
 
@@ -220,7 +220,7 @@ def test_flood_of_wrong_credentials_affects_neither_other_clients_nor_the_leader
         refusals, rounds = pool.submit(guess), 0
         while not refusals.done():
             rounds += 1
-            worker.post("acquire", name=f"jobs/valid-{rounds}")
+            worker.post("acquire", name=f"jobs/valid-{rounds}", ttl="15s")
             client.value(None, "acquire", f"jobs/native-{rounds}")
     seconds = boot_time() - began
     assert refusals.result() == GUESSERS * GUESSES, "number of wrong credentials that got 401"
@@ -319,8 +319,8 @@ def test_lagging_follower_accepts_a_new_credential_and_refuses_a_revoked_one(sta
             20,
             "the revocation",
         )
-        old.send("POST", API + "acquire", {"name": "jobs/stolen"})
-        new.send("POST", API + "acquire", {"name": "jobs/new"}, Authorization=f"Bearer {secret}")
+        old.send("POST", API + "acquire", {"name": "jobs/stolen", "ttl": "15s"})
+        new.send("POST", API + "acquire", {"name": "jobs/new", "ttl": "15s"}, Authorization=f"Bearer {secret}")
     statuses = [caller.connection.getresponse().status for caller in (old, new)]
     assert statuses == [401, 200], "statuses for a revoked and a new credential"
     assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked credential"
@@ -342,7 +342,8 @@ def test_node_without_a_leader_serves_metrics_and_does_not_call_an_unknown_crede
 def test_credential_without_tls_identifies_a_local_caller_under_any_host_name(stage):
     cluster = start_http(stage)
     caller = Caller(cluster.nodes[1].http_address, credential=new_credential(CommandLine(stage.binary, cluster.endpoints))[1])
-    assert caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0] == 200, "status with a credential"
+    body = {"name": "a", "ttl": "15s"}
+    assert caller.ask("POST", API + "acquire", body, Host="any.example")[0] == 200, "status with a credential"
     caller.post("revoke", 403, name="a")
 
 

@@ -69,7 +69,7 @@ def test_malformed_request_gets_its_own_status(address, status, text):
     ],
 )
 def test_refused_acquire_has_no_effect(caller, name, status, fields):
-    assert caller.ask("POST", API + "acquire", {"name": name}, **fields)[0] == status, f"status with {fields}"
+    assert caller.ask("POST", API + "acquire", {"name": name, "ttl": "15s"}, **fields)[0] == status, f"status with {fields}"
     assert caller.get(f"{API}lease/{name}")["holders"] == [], "holders after refused requests"
 
 
@@ -105,7 +105,7 @@ def test_tls_at_a_plaintext_port_gets_the_alert_of_the_native_ports(address, sec
 
 def test_node_without_openssl_serves_http_and_names_the_library_for_credentials(stage, secure):
     address = Cluster(stage, "plain", nodes=1, http=True).start(before=["env", "LEASEHOLD_SERVE_OPENSSL=/nowhere"]).http_address
-    Caller(address).post("acquire", name="a")
+    Caller(address).post("acquire", name="a", ttl="15s")
     refused(Caller(address, credential="a"), "GET", API + "leases", 503, "tls_unavailable", "libssl3")
     assert handshake_error(address, tls_context(secure.identity, None)) == "TLSV1_ALERT_INSUFFICIENT_SECURITY"
 
@@ -175,7 +175,7 @@ def test_page_of_another_origin_can_neither_change_nor_read(page, name, origin, 
     origin = origin.format(scheme)
     # Browsers send Sec-Fetch-Site only to HTTPS and loopback addresses.
     for fields in ({"Origin": origin}, {"Origin": origin, "Sec_Fetch_Site": site}):
-        refused(caller, "POST", API + "acquire", 403, "denied", body={"name": name}, **fields)
+        refused(caller, "POST", API + "acquire", 403, "denied", body={"name": name, "ttl": "15s"}, **fields)
     for path in (f"/v1/kv/{name}", f"/apis/coordination.k8s.io/v1/namespaces/default/leases/{name}"):
         lease = {"metadata": {"name": name}, "spec": {}}
         assert caller.ask("PUT", path, lease, Origin=origin)[0] == 403, f"status of PUT {path} from {origin}"
@@ -190,7 +190,7 @@ def test_page_of_another_origin_can_neither_change_nor_read(page, name, origin, 
 def test_page_of_the_own_origin_can_acquire(page, name):
     caller, scheme = page
     own = f"{scheme}://{caller.connection.host}:{caller.connection.port}"
-    assert caller.ask("POST", API + "acquire", {"name": name}, Origin=own)[0] == 200, "status for the own origin"
+    assert caller.ask("POST", API + "acquire", {"name": name, "ttl": "15s"}, Origin=own)[0] == 200, "status for the own origin"
 
 
 @pytest.mark.parametrize("host", ["evil.example", "evil.example:PORT", "localhost.evil.example", "127.0.0.1.evil.example"])
@@ -263,7 +263,7 @@ def test_credential_in_plaintext_is_accepted_only_from_the_same_machine(stage, n
     port = cluster.nodes[1].http_address.split(":")[1]
     node = cluster.start(listen_http=f"0.0.0.0:{port}", insecure=True)
     _, secret = new_credential(CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=""))
-    remote, body = Caller(f"{network.ADDRESS}:{port}"), {"name": "remote"}
+    remote, body = Caller(f"{network.ADDRESS}:{port}"), {"name": "remote", "ttl": "15s"}
     for fields in ({"Authorization": f"Bearer {secret}"}, {"X_Consul_Token": secret}):
         refused(remote, "POST", API + "acquire", 400, "tls_required", "revoke", body, **fields)
     assert remote.get(API + "leases")["leases"] == [], "leases after refused requests"

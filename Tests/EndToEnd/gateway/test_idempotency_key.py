@@ -52,6 +52,6 @@ def test_repeated_request_has_one_effect_under_a_new_leader(cluster):
     status, second = caller.ask("POST", API + "acquire", body, Idempotency_Key="one")
     assert (status, second.get("claim"), second.get("token")) == (200, first["claim"], first["token"]), "repeated acquire"
     assert caller.ask(*write, If_None_Match="*", Idempotency_Key="two") == written, "repeated write"
-    status, error = caller.ask("POST", API + "acquire", {"name": "other"}, Idempotency_Key="one")
+    status, error = caller.ask("POST", API + "acquire", {"name": "other", "ttl": "15s"}, Idempotency_Key="one")
     assert (status, error.get("error")) == (422, "key_reused"), "another request with the same key"
     assert caller.ask("POST", API + "acquire", body, Idempotency_Key="three")[0] == 409, "status with another key"

@@ -115,7 +115,7 @@ def test_lock_delay_is_shown_and_can_be_ended(page, node):
     page.keyboard.type("its machine is off")
     page.locator("#ending-confirm").click()
     wait_for(lambda: "lock-delay" not in text(page, "#rows") + text(page, "#detail-body"), 20, "the end of the lock-delay")
-    caller.post("acquire", name="blocked")
+    caller.post("acquire", name="blocked", ttl="15s")
 
 
 def test_details_show_the_capacities_of_holders_and_waiters(page, node):
@@ -147,7 +147,7 @@ def test_scheduled_jobs_are_listed_with_failures_first(node, page):
     caller = Caller(node.http_address)
     assert not page.locator("#schedule").is_visible(), "the section without jobs"
     for name, succeeded in (("cron/backup", True), (HOSTILE[0] + "/job", False)):
-        claim = caller.post("acquire", name=name, holder="<b>host</b>", occurrence="<i>Q4</i>", period="31d")["claim"]
+        claim = caller.post("acquire", name=name, ttl="15s", holder="<b>host</b>", occurrence="<i>Q4</i>", period="31d")["claim"]
         caller.post("release", name=name, claim=claim, succeeded=succeeded)
     shows(page, "#job-count", "2 · 1 failing")
     for words in (HOSTILE[0], "31 days", "for <i>Q4</i> · failed · <b>host</b>"):
@@ -193,7 +193,7 @@ def test_job_shows_its_first_run_its_reason_and_the_occurrence_to_repair(node, p
     fail(claim, "disk full")
     shows(page, "#job-rows td:nth-child(5)", "disk full")
     assert text(page, "#job-rows td:nth-child(2)") == "failing"
-    fail(caller.post("acquire", name="cron/report", occurrence="yesterday")["claim"], "no input")
+    fail(caller.post("acquire", name="cron/report", ttl="15s", occurrence="yesterday")["claim"], "no input")
     shows(page, "#job-rows td:nth-child(2)", "to repair: today, yesterday")
     page.locator("#job-rows button").click()
     for words in ("released, failed", "occurrence today", "disk full"):
@@ -202,7 +202,8 @@ def test_job_shows_its_first_run_its_reason_and_the_occurrence_to_repair(node, p
 
 def test_pause_is_shown_for_the_cluster_its_leases_and_its_jobs_until_it_ends(node, page, line):
     caller = Caller(node.http_address)
-    caller.post("release", name="jobs/a", claim=caller.post("acquire", name="jobs/a", occurrence="1")["claim"], succeeded=True)
+    claim = caller.post("acquire", name="jobs/a", ttl="15s", occurrence="1")["claim"]
+    caller.post("release", name="jobs/a", claim=claim, succeeded=True)
     page.locator(".row:visible", has_text="nightly").click()
     line.value(None, "pause", "jobs/", "--note", "new database")
     line.value(None, "pause", "other/", "--for", "2h")
@@ -356,7 +357,7 @@ def test_page_keeps_its_data_without_a_majority_and_marks_it_as_old(cluster, nod
     caller, worker = Caller(node.http_address), {"worker": "1", "partition_count": 2, "ttl": "1h", "holder": "owner"}
     caller.post("acquire", name="orders/workers", capacity="unlimited", **worker)
     caller.post("acquire", name="orders/0", **worker)
-    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", occurrence="1")["claim"])
+    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", ttl="15s", occurrence="1")["claim"])
     caller.post("acquire", 202, name="jobs/nightly", ttl="1h", holder="standby", wait="forever", block=False)
     kept = {"#group-rows": "owner", "#job-rows": "cron/a", "#detail-body": "standby", "#rows": "nightly"}
     for place, words in kept.items():
@@ -486,7 +487,7 @@ def test_occurrences_reasons_revocations_and_pauses_are_text(cluster, line, brow
     occurrence, reason, author, note, prefix, pause_note = (f"<img src={number}>" for number in range(6))
     caller, page = Caller(cluster.nodes[1].http_address), new_page(browser, bypass_csp=True)
     job = {"name": f"{prefix}/job"}
-    claim = caller.post("acquire", **job, occurrence=occurrence)["claim"]
+    claim = caller.post("acquire", **job, occurrence=occurrence, ttl="15s")["claim"]
     caller.ask("POST", API + "release", job | {"claim": claim}, Leasehold_Failure_Reason=reason)
     caller.post("acquire", **job, occurrence=occurrence, ttl="1h")
     caller.post("revoke", **job, by=author, note=note)
@@ -506,7 +507,7 @@ def test_axe_finds_no_problem_of_accessibility(browser, client, node, line, widt
     from axe_playwright_python.sync_playwright import Axe
 
     caller = Caller(node.http_address)
-    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", occurrence="1")["claim"])
+    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", ttl="15s", occurrence="1")["claim"])
     line.value(None, "revoke", HOSTILE[0], "--note", "stuck")
     line.value(None, "pause", "jobs/", "--note", "maintenance")
     # The check adds a script of its own.

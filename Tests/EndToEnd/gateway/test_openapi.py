@@ -158,7 +158,7 @@ def use_claims(call):
     grant = call("acquire", name="a", ttl="10m")
     holder = reference(grant)
     waiter = reference(call("acquire", 202, name="a", ttl_ms=600_000, wait="forever", block=False))
-    call("acquire", 409, name="a")
+    call("acquire", 409, name="a", ttl="15s")
     call("renew", **holder, wait_ms=1)
     call("renew", 202, **waiter)
     call("renewBatch", claims=[holder, waiter, holder | {"claim": "c1"}])
@@ -196,7 +196,7 @@ def use_jobs(call):
         run = call("acquire", name="job", ttl="10m", occurrence="Q4", period="1d")
         call("listJobs")
         call("release", **reference(run), succeeded=succeeded)
-        call("acquire", 409, name="job", occurrence="Q4", max_attempts=1)
+        call("acquire", 409, name="job", ttl="15s", occurrence="Q4", max_attempts=1)
         call("listJobs")
     call("getLease", name="job")
     call("forgetJob", name="job")
@@ -206,7 +206,7 @@ def use_groups(call):
     terms = {"worker": "7", "partition_count": 2, "ttl": "10m"}
     call("acquire", name="g/workers", capacity="unlimited", value_base64="/w==", **terms)
     claim = call("acquire", name="g/0", **terms)["claim"]
-    call("acquire", 409, name="g/workers", capacity="unlimited", worker="8", partition_count=3)
+    call("acquire", 409, name="g/workers", ttl="15s", capacity="unlimited", worker="8", partition_count=3)
     call("getPartitions", name="g", min_index=claim)
     call("getAssignment", name="g", worker="7", min_index=claim)
     wait_for(lambda: call("listMembers", name="g/workers", stale="true")["members"], 30, "the member")
@@ -222,10 +222,10 @@ def test_every_operation_responds_exactly_as_described(stage):
         use(call)
     line = CommandLine(stage.binary, cluster.endpoints)
     line.value(None, "pause", "stopped/", "--for", "1h")
-    call("acquire", 409, name="stopped/a")
+    call("acquire", 409, name="stopped/a", ttl="15s")
     line.value(None, "settings", "set", "jobs", "1")
-    call("acquire", name="first-job", occurrence="1")
-    call("acquire", 429, name="second-job", occurrence="1")
+    call("acquire", name="first-job", ttl="15s", occurrence="1")
+    call("acquire", 429, name="second-job", ttl="15s", occurrence="1")
     for operation in ("getCluster", "getStatus", "getDescription", "getLiveness", "getReadiness", "getMetrics", "getPage"):
         call(operation)
     call("getCluster", 409, {"Leasehold-Cluster": "1" * 32})
@@ -260,9 +260,9 @@ def test_responses_match_the_openapi_description(stage):
     address = cluster.start().http_address
     caller = Caller(address)
     caller.ask("PUT", API + "record/known", "content", If_Match="0")
-    caller.post("release", name="known", claim=caller.post("acquire", name="known")["claim"])
+    caller.post("release", name="known", claim=caller.post("acquire", name="known", ttl="15s")["claim"])
     for succeeded in (False, True):
-        claim = caller.post("acquire", name="job", occurrence="Q4")["claim"]
+        claim = caller.post("acquire", name="job", ttl="15s", occurrence="Q4")["claim"]
         caller.post("release", name="job", claim=claim, succeeded=succeeded)
     claim = caller.post("acquire", name="known", ttl="1h")["claim"]
     pathlib.Path(stage.directory, "hooks.py").write_text(HOOKS)

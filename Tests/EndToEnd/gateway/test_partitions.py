@@ -73,7 +73,7 @@ def test_invalid_workers_are_refused(caller, name):
     error = register(caller, name, 2, count=5, status=409)
     assert (error["error"], error["partition_count"]) == ("partition_count_mismatch", 4)
     for terms in ({"partition_count": 4}, {"worker": "2"}, {"worker": "2", "partition_count": 3}):
-        assert caller.post("acquire", 400, name=f"{name}/3", **terms)["error"] == "usage"
+        assert caller.post("acquire", 400, name=f"{name}/3", ttl="15s", **terms)["error"] == "usage"
     assert caller.get(f"{API}partitions/{'x' * 248}", 400)["error"] == "name_invalid"
     assert caller.get(f"{API}partitions/{name}-unknown")["partitions"] == []
 

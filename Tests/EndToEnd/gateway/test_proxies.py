@@ -103,7 +103,7 @@ def test_streams_are_not_buffered(proxy, name):
         watcher = proxy.connect()
         watcher.send("GET", path, **fields)
         responses.append(watcher.connection.getresponse())
-    proxy.connect().post("acquire", name=name)
+    proxy.connect().post("acquire", name=name, ttl="15s")
     assert proxy.status("POST", f"{GROUP}/namespaces/{name}/leases", new_lease(name, "a")) == 201, "status of a Lease"
     for response in responses:
         assert any(name.encode() in line for line in response), f"a stream through {proxy.program} ended without its event"
@@ -224,6 +224,6 @@ def test_write_whose_connection_breaks_is_marked_as_forwarded_and_not_repeated(s
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_node_without_tls_sees_the_host_name_of_the_client(stage, program):
     proxy = plain_proxy(stage, program, start_http(stage, http_host=HOST).nodes[1].http_address)
-    status = proxy.status("POST", API + "acquire", {"name": "a"}, Origin=f"http://{HOST}")
+    status = proxy.status("POST", API + "acquire", {"name": "a", "ttl": "15s"}, Origin=f"http://{HOST}")
     assert status == 200, f"status of a change through {proxy.program}"
     assert proxy.status("GET", API + "leases", Host="other.example") == 421, "status with another host name"

@@ -121,7 +121,7 @@ def test_invalid_options_are_explained(caller):
     invalid = [{"force": True}, {"period": "1h"}, {"max_attempts": 1}, {"occurrence": ""}, {"occurrence": "a" * 65}]
     invalid += [{key: value, "occurrence": "a"} for key, value in (("period", "0s"), ("max_attempts", 0), ("capacity", 2))]
     for options in invalid:
-        assert next(iter(options)) in caller.post("acquire", 400, name="invalid", **options)["message"]
+        assert next(iter(options)) in caller.post("acquire", 400, name="invalid", ttl="15s", **options)["message"]
 
 
 def test_new_job_without_room_is_refused(stage):
@@ -129,9 +129,9 @@ def test_new_job_without_room_is_refused(stage):
     caller = Caller(cluster.nodes[1].http_address)
     CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "jobs", "1")
     run_job(caller, "kept")
-    error = caller.post("acquire", 429, name="refused", occurrence="1")
+    error = caller.post("acquire", 429, name="refused", ttl="15s", occurrence="1")
     assert (error["error"], error["largest"]) == ("state_full", "jobs") and "job forget" in error["message"]
-    caller.post("acquire", name="kept", occurrence="another")
+    caller.post("acquire", name="kept", ttl="15s", occurrence="another")
 
 
 def test_long_list_comes_in_pages(stage, cluster, caller):

@@ -204,7 +204,7 @@ def all_routes(description):
     """The method, path and body of a valid request for each route. Those of the JSON API come from its OpenAPI description."""
     name, found = "tenant/routes", []
     claim = {"name": name, "claim": "c1"}
-    values = claim | {"prefix": name, "to": "c2", "claims": [claim], "request": "0" * 15 + "1-1"}
+    values = claim | {"prefix": name, "to": "c2", "claims": [claim], "request": "0" * 15 + "1-1", "ttl": "15s"}
     for path, methods in description["paths"].items():
         for method, operation in methods.items():
             keys = [each["name"] for each in operation["parameters"] if each.get("required") or each.get("name") == "prefix"]
@@ -213,8 +213,9 @@ def all_routes(description):
             if method == "post":
                 reference = operation["requestBody"]["content"]["application/json"]["schema"]["$ref"]
                 required = description["components"]["schemas"][reference.rpartition("/")[2]].get("required")
-                # The description does not require keys that have an alternative, such as `value`.
+                # The description does not require keys that have an alternative, such as `value` and `ttl`.
                 required = [*claim, "value"] if path.endswith("/update") else required or claim
+                required = ["name", "ttl"] if path.endswith("/acquire") else required
                 body = json.dumps({key: values.get(key, "1") for key in required})
             found.append((method.upper(), f"{path}?{query}".removesuffix("?"), body))
     lease = json.dumps({"metadata": {"name": "a"}, "spec": {"holderIdentity": "a", "leaseDurationSeconds": 1}})

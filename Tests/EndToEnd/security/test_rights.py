@@ -98,7 +98,7 @@ def test_denial_advises_no_rule_that_is_useless_or_too_wide(without_rules):
 def test_http_denial_names_the_identity_of_a_credential(without_rules):
     _, secret = new_credential(without_rules.admin, "client/prometheus")
     caller = Caller(without_rules.nodes[1].http_address, tls=without_rules.identity, credential=secret)
-    assert "leasehold rule add client/prometheus hold" in caller.post("acquire", 403, name="a")["message"]
+    assert "leasehold rule add client/prometheus hold" in caller.post("acquire", 403, name="a", ttl="15s")["message"]
     assert "process_open_fds" in caller.get("/metrics")
 
 

@@ -61,7 +61,7 @@ func prepare(client connection, call, name string, size int) operation {
 	switch call {
 	case "lock", "queue":
 		return func(int64) {
-			lease := client.post("acquire", object{"name": name, "wait": "forever"})
+			lease := client.post("acquire", object{"name": name, "ttl": "15s", "wait": "forever"})
 			client.post("release", object{"name": name, "claim": lease.Claim})
 		}
 	case "save":
@@ -73,7 +73,7 @@ func prepare(client connection, call, name string, size int) operation {
 		return func(int64) { client.post("check", object{"name": name, "token": lease.Token}) }
 	case "job":
 		return func(number int64) {
-			lease := client.post("acquire", object{"name": name, "occurrence": "run-" + strconv.FormatInt(number, 10)})
+			lease := client.post("acquire", object{"name": name, "ttl": "15s", "occurrence": "run-" + strconv.FormatInt(number, 10)})
 			client.post("release", object{"name": name, "claim": lease.Claim, "succeeded": true})
 		}
 	case "list":

@@ -27,7 +27,7 @@ function send(method, path, body, headers) {
 const post = (path, body) => send("POST", path, JSON.stringify(body));
 
 const lock = (name) => async () => {
-  const { claim } = await post("acquire", { name, wait: "forever" });
+  const { claim } = await post("acquire", { name, ttl: "15s", wait: "forever" });
   await post("release", { name, claim });
 };
 
@@ -46,7 +46,7 @@ export const calls = {
     return () => post("check", { name, token });
   },
   job: (name) => async (number) => {
-    const { claim } = await post("acquire", { name, occurrence: `run-${number}` });
+    const { claim } = await post("acquire", { name, ttl: "15s", occurrence: `run-${number}` });
     await post("release", { name, claim, succeeded: true });
   },
   list: (prefix, size) => async () => {

@@ -22,7 +22,7 @@ final class APIRequestTests: XCTestCase {
 
     func testAcquiresHaveTheDefaultsOfTheCommand() throws {
         let plain = Acquire(name: "jobs/a", holder: "10.0.0.7:5", ttl: .seconds(15))
-        XCTAssertEqual(try Self.post("acquire", #"{"name": "jobs/a"}"#), .acquire(plain))
+        XCTAssertEqual(try Self.post("acquire", #"{"name": "jobs/a", "ttl": "15s"}"#), .acquire(plain))
         let all = Acquire(
             name: "a", holder: "h", ttl: .seconds(60), value: [0xFF], capacity: Limits.unlimited, wait: .forever,
             lockDelay: .milliseconds(5))
@@ -71,15 +71,16 @@ final class APIRequestTests: XCTestCase {
     func testMistakesAreExplained() {
         let cases: [(path: String, body: String, code: String)] = [
             ("acquire", "", "usage"), ("acquire", "[]", "usage"), ("acquire", "{}", "usage"),
+            ("acquire", #"{"name": "a"}"#, "usage"), ("acquire", #"{"name": "a", "ttl": null}"#, "usage"),
             ("acquire", #"{"name": ""}"#, "name_invalid"), ("acquire", #"{"name": "a", "tll": "5s"}"#, "usage"),
             ("acquire", #"{"name": "a", "ttl": 5}"#, "usage"), ("acquire", #"{"name": "a", "capacity": 0}"#, "usage"),
-            ("acquire", #"{"name": "a", "value": "x", "value_base64": "eA=="}"#, "usage"),
-            ("acquire", #"{"name": "a", "value_base64": "e"}"#, "usage"),
-            ("acquire", #"{"name": "a", "wait": "soon"}"#, "usage"),
+            ("acquire", #"{"name": "a", "ttl": "5s", "value": "x", "value_base64": "eA=="}"#, "usage"),
+            ("acquire", #"{"name": "a", "ttl": "5s", "value_base64": "e"}"#, "usage"),
+            ("acquire", #"{"name": "a", "ttl": "5s", "wait": "soon"}"#, "usage"),
             ("acquire", #"{"name": "a", "ttl": "5s", "ttl_ms": 5000}"#, "usage"),
-            ("acquire", #"{"name": "a", "wait": "forever", "wait_ms": 1}"#, "usage"),
+            ("acquire", #"{"name": "a", "ttl": "5s", "wait": "forever", "wait_ms": 1}"#, "usage"),
             ("acquire", #"{"name": "a", "ttl_ms": 9223372036855}"#, "usage"),
-            ("acquire", #"{"name": "a", "capacity": 4294967294}"#, "usage"),
+            ("acquire", #"{"name": "a", "ttl": "5s", "capacity": 4294967294}"#, "usage"),
             ("release", #"{"name": "a", "claim": 5}"#, "usage"), ("release", #"{"name": "a", "claim": "+5"}"#, "usage"),
             ("release", #"{"name": "a"}"#, "usage"), ("renew", #"{"name": "a"}"#, "usage"),
             ("renew-batch", #"{"claims": []}"#, "usage"),
@@ -116,8 +117,9 @@ final class APIRequestTests: XCTestCase {
     func testRequestsWithAKeyDoNotDependOnTheCallersAddress() throws {
         var parser = HTTPRequestParser()
         let text =
-            "POST /leasehold/v1/acquire HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: k\r\nContent-Length: 12\r\n\r\n"
-        guard case .request(let request) = parser.parse(Array((text + #"{"name":"a"}"#).utf8).span.bytes).progress,
+            "POST /leasehold/v1/acquire HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: k\r\nContent-Length: 23\r\n\r\n"
+        let body = #"{"name":"a","ttl":"5s"}"#
+        guard case .request(let request) = parser.parse(Array((text + body).utf8).span.bytes).progress,
             case .leasehold(_, .acquire(let acquire, _), let fields) = try RoutedRequest(
                 request, caller: "10.0.0.7:5")
         else { throw HTTPError(.internal, "the request is not an acquire") }

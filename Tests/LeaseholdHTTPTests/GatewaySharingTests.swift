@@ -55,7 +55,7 @@ final class GatewaySharingTests: XCTestCase {
     func testOnlyReleasesAndSavesOutlastTheirConnection() {
         let cases = [
             ("release", #"{"name":"a","claim":"c7"}"#, 1), ("update", #"{"name":"a","claim":"c7","value":"b"}"#, 1),
-            ("renew", #"{"name":"a","claim":"c7"}"#, 0), ("acquire", #"{"name":"a"}"#, 0),
+            ("renew", #"{"name":"a","claim":"c7"}"#, 0), ("acquire", #"{"name":"a","ttl":"5s"}"#, 0),
         ]
         for hasHadItsTurn in [false, true] {
             forEachCase(cases) { operation, body, remainingCount in

@@ -148,9 +148,13 @@ package enum APIRequest: Hashable, Sendable {
         guard lockDelay <= Limits.ttl.upperBound else {
             throw .usage("'lock_delay' can be at most \(formatDuration(Limits.ttl.upperBound))")
         }
+        guard let ttl = try arguments.duration("ttl") else {
+            throw .usage(
+                #"'ttl' is missing; give a TTL that outlasts the work, such as "ttl": "10m", or renew the lease in time"#
+            )
+        }
         var acquire = Acquire(
-            name: name, holder: try arguments.text("holder") ?? caller,
-            ttl: try arguments.duration("ttl") ?? .seconds(15),
+            name: name, holder: try arguments.text("holder") ?? caller, ttl: ttl,
             value: try value(arguments) ?? [], capacity: capacity, wait: wait, lockDelay: lockDelay)
         acquire.job = try job(arguments, capacity: capacity)
         acquire.waitingTTL = try arguments.duration("waiting_ttl")

@@ -89,7 +89,9 @@ package struct APIRoute: Sendable {
             .post, prefix + "acquire", .acquire,
             "Acquire a lease, or wait in the queue for it. If a blocking client disconnects, the request is cancelled",
             [
-                name, APIParameter("ttl", .duration(), "how long the lease lives without renewal (default 15s)"),
+                name,
+                APIParameter(
+                    "ttl", .duration(), "how long the lease lives without renewal; this or ttl_ms is required"),
                 APIParameter("holder", .text, "a label for people (default: the address of the caller)"),
                 APIParameter("wait", .duration(or: "forever"), "how long to wait in the queue (default 0s)"),
                 APIParameter(

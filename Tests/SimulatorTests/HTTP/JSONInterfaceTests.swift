@@ -95,7 +95,7 @@ final class JSONInterfaceTests: XCTestCase {
         try skipUnlessOptimized()
         forEachCase([[], ["Idempotency-Key: k"]]) { (fields: [String]) in
             _ = hold()
-            let body = #"{"name": "a", "wait": "forever"}"#
+            let body = #"{"name": "a", "ttl": "15s", "wait": "forever"}"#
             let queued = scene.begin("POST acquire", body, fields: fields)
             scene.world.run(for: .milliseconds(100))
             XCTAssertEqual(scene.call("GET /readyz").status, 200)
@@ -111,7 +111,7 @@ final class JSONInterfaceTests: XCTestCase {
 
     /// The second caller names its cluster, which the gateway cannot check yet.
     func testAllBlockingAcquiresEndAtAGatewayThatHasNeverReachedANode() {
-        let (gateway, body) = (scene.gateways[1], #"{"name": "a", "wait": "forever"}"#)
+        let (gateway, body) = (scene.gateways[1], #"{"name": "a", "ttl": "15s", "wait": "forever"}"#)
         let numbered = id(1)
         scene.world.cut([gateway.processIndex], [0, 1, 2])
         gateway.stop()
@@ -124,12 +124,12 @@ final class JSONInterfaceTests: XCTestCase {
     // MARK: Request IDs
 
     func testNumberedRequestTakesEffectOnceAtAnyServer() {
-        let (first, body) = (id(1), #"{"name": "a"}"#)
+        let (first, body) = (id(1), #"{"name": "a", "ttl": "15s"}"#)
         let granted = scene.call("POST acquire", body, fields: first)
         XCTAssertEqual(granted.field("Leasehold-API"), "1")
         XCTAssertNotNil(granted.field("Leasehold-Log-Time"))
         XCTAssertEqual(reference(scene.call("POST acquire", body, fields: first, at: 1)), reference(granted))
-        XCTAssertEqual(scene.call("POST acquire", #"{"name": "b"}"#, fields: first).status, 422)
+        XCTAssertEqual(scene.call("POST acquire", #"{"name": "b", "ttl": "15s"}"#, fields: first).status, 422)
         XCTAssertEqual(scene.call("POST release", reference(granted), fields: id(2, lowest: 2)).status, 200)
         // The caller has promised not to repeat the first request, so this is a late copy.
         XCTAssertEqual(scene.call("POST acquire", body, fields: first).json["error"]?.stringValue, "request_expired")
@@ -139,19 +139,19 @@ final class JSONInterfaceTests: XCTestCase {
         let acquire = id(1)
         XCTAssertEqual(
             scene.call("POST cancel", #"{"name": "a", "request": "00000000000000ff-1"}"#, fields: id(2)).status, 200)
-        XCTAssertEqual(scene.call("POST acquire", #"{"name": "a"}"#, fields: acquire, at: 1).status, 410)
+        XCTAssertEqual(scene.call("POST acquire", #"{"name": "a", "ttl": "15s"}"#, fields: acquire, at: 1).status, 410)
     }
 
     func testRequestForAnotherClusterIsRefused() {
         let other = id(1, cluster: String(repeating: "1", count: 32))
-        let response = scene.call("POST acquire", #"{"name": "a"}"#, fields: other)
+        let response = scene.call("POST acquire", #"{"name": "a", "ttl": "15s"}"#, fields: other)
         XCTAssertEqual(response.json["error"]?.stringValue, "wrong_cluster")
         XCTAssertNotNil(response.field("Leasehold-Cluster"))
         let mistakes = [Array(id(1).dropLast()), id(1, lowest: 2), id(1 << 62), id(1) + ["Idempotency-Key: k"]]
         for fields in mistakes {
-            XCTAssertEqual(scene.call("POST acquire", #"{"name": "a"}"#, fields: fields).status, 400)
+            XCTAssertEqual(scene.call("POST acquire", #"{"name": "a", "ttl": "15s"}"#, fields: fields).status, 400)
         }
-        XCTAssertEqual(scene.call("POST acquire", #"{"name": "a"}"#).status, 200)
+        XCTAssertEqual(scene.call("POST acquire", #"{"name": "a", "ttl": "15s"}"#).status, 200)
     }
 
     // MARK: Records and names
@@ -166,7 +166,7 @@ final class JSONInterfaceTests: XCTestCase {
     }
 
     func testEveryRouteTakesTheNameAsAParameter() {
-        scene.call("POST acquire", #"{"name": "/a//b"}"#)
+        scene.call("POST acquire", #"{"name": "/a//b", "ttl": "15s"}"#)
         XCTAssertNotNil(scene.call("GET lease?name=/a//b").json["holders"]?.firstElement)
         XCTAssertNotNil(scene.call("GET members/?name=%2Fa%2F%2Fb").json["members"]?.firstElement)
         XCTAssertEqual(scene.call("GET history?name=/a//b").status, 200)

@@ -92,6 +92,12 @@ final class TenureRegistryTests: XCTestCase {
             return actions.map(\.action)
         }
 
+        /// Stops the client after the program has given up all its leases.
+        func resignAndStop() -> [TenureValidity.StopAction] {
+            for tenure in tenures.all { _ = tenure.validity.resign(.released, now: tenure.now) }
+            return stop()
+        }
+
         func sendQueuedReleases() -> Int { tenures.sendQueuedReleases(&harness.core, now: harness.now).count }
         func takeFailures() -> [TenureRegistry<TestTenure>.FailedRelease] { tenures.takeFailures() }
         func shutDown() -> [HeldLease] { tenures.shutDown().map(\.details) }
@@ -145,13 +151,54 @@ final class TenureRegistryTests: XCTestCase {
         XCTAssertFalse(client.isDone)
         XCTAssertEqual(client.tenures.close(&client.harness.core, now: tenure.now).count, 1)
         XCTAssertTrue(client.isDone)
-        XCTAssertTrue(client.tenures.hasOverdueWork)
+        XCTAssertTrue(client.tenures.hasLeasesInUse)
         XCTAssertEqual(tenure.validity.statusForWork(now: tenure.now), .ended(.shutDown))
         XCTAssertEqual(tenure.validity.finishWork(now: tenure.now), .shutDown)
         client.release(tenure)
         for release in client.takeReleases() { client.answer(release) }
         _ = client.takeTransitions()
-        XCTAssertFalse(client.tenures.hasOverdueWork)
+        XCTAssertFalse(client.tenures.hasLeasesInUse)
+    }
+
+    func testTrap60_closeLeavesALeaseWithoutAScopeToExpire() throws {
+        let client = Client()
+        let tenure = try client.acquire(10, progressTimeout: .seconds(600)).tenure
+        XCTAssertEqual(client.stop(), [.leaveToExpire])
+        XCTAssertTrue(client.isDone)
+        assertEmpty(client.tenures.close(&client.harness.core, now: tenure.now))
+        XCTAssertTrue(client.tenures.hasLeasesInUse)
+        XCTAssertTrue(tenure.validity.isStopping(now: tenure.now))
+        XCTAssertEqual(tenure.validity.recordCheck(now: tenure.now).0, .held(until: tenure.details.heldUntil))
+        client.tenures.updateWorkDeadline(of: tenure, &client.harness.core, now: tenure.now)
+        client.harness.runAnsweringPings(.seconds(15))
+        assertEmpty(client.harness.takeRequests())
+        XCTAssertEqual(client.takeTransitions(), [.lost(.shutDown)])
+        XCTAssertFalse(client.tenures.hasLeasesInUse)
+    }
+
+    func testRevokedWorkIsInterruptedAfterItsGraceAndLosesItsLeaseAfterTheAddedTime() throws {
+        let cases: [(grace: Int64, overruns: [TenureValidity.Overrun?])] = [
+            (0, [.revocationGraceEnded, nil, nil, .addedTimeEnded, nil]),
+            (2, [nil, nil, .revocationGraceEnded, .addedTimeEnded, nil]), (9, [nil, nil, nil, .addedTimeEnded, nil]),
+        ]
+        for (grace, expected) in cases {
+            let client = Client()
+            let tenure = try client.acquire(10, isScoped: true).tenure
+            tenure.validity.limitWork(grace: .seconds(grace == 0 ? 10 : grace), progressTimeout: nil, now: tenure.now)
+            tenure.validity.finishesInGrace = grace > 0
+            _ = tenure.validity.beginWork(now: tenure.now)
+            let until = tenure.details.heldUntil
+            let added = AddedTime(heldUntil: until, end: until + .seconds(3), now: tenure.now)
+            let state = LeaseState.ending(.revoked(by: "", note: ""), until: until, addedTime: added)
+            _ = client.tenures.handleChange(of: tenure.lease, to: state, &client.harness.core, now: tenure.now)
+            XCTAssertTrue(tenure.validity.isStopping(now: tenure.now))
+            let overruns = expected.map { _ in
+                defer { tenure.now = tenure.now + .seconds(1) }
+                return client.tenures.takeOverruns(&client.harness.core, now: tenure.now).first?.overrun
+            }
+            XCTAssertEqual(overruns, expected, "grace \(grace)")
+            XCTAssertEqual(tenure.validity.statusForWork(now: tenure.now), .held(until: until))
+        }
     }
 
     func testWorkIsOverdueASecondAfterTheInterruptionAtTheEndOfItsGrace() throws {
@@ -165,7 +212,7 @@ final class TenureRegistryTests: XCTestCase {
     func testReleasesBeyondTheRequestLimitAreQueued() throws {
         let client = Client(requestLimit: 2)
         for claim in UInt64(10)..<15 { XCTAssertTrue(try client.acquire(claim).isUsable) }
-        XCTAssertEqual(client.stop(), Array(repeating: .release, count: 5))
+        XCTAssertEqual(client.resignAndStop(), Array(repeating: .release, count: 5))
         var released: Set<UInt64> = []
         for _ in 0..<5 where !client.isDone {
             let releases = client.takeReleases()
@@ -187,7 +234,7 @@ final class TenureRegistryTests: XCTestCase {
     func testLeaseThatExpiresWhileItsReleaseIsQueuedIsReleasedByClaim() throws {
         let client = Client(requestLimit: 1)
         for claim in UInt64(10)...11 { _ = try client.acquire(claim, ttl: .seconds(2)) }
-        _ = client.stop()
+        _ = client.resignAndStop()
         let first = try XCTUnwrap(client.takeReleases().first)
         client.harness.runAnsweringPings(.seconds(3))
         assertContains(client.takeTransitions(), .lost(.expiredLocally))
@@ -209,7 +256,7 @@ final class TenureRegistryTests: XCTestCase {
     func testEveryReleaseCompletesOrFailsOnce() throws {
         let client = Client(requestLimit: 2)
         for claim in UInt64(10)..<15 { _ = try client.acquire(claim) }
-        _ = client.stop()
+        _ = client.resignAndStop()
         let releases = client.takeReleases()
         let answered = try XCTUnwrap(releases.first)
         client.answer(answered)
@@ -256,7 +303,7 @@ final class TenureRegistryTests: XCTestCase {
         assertContains(client.takeTransitions(), .lost(.expiredLocally))
         client.tenures.releaseLost(lost, &client.harness.core, now: client.harness.now)
         XCTAssertEqual(client.harness.core.requestsInFlight, 1)
-        _ = client.stop()
+        _ = client.resignAndStop()
         _ = client.takeTransitions()
         XCTAssertEqual(client.harness.core.requestsInFlight, 1)
         XCTAssertTrue(client.tenures.isReleasing(held))
@@ -301,8 +348,9 @@ final class TenureRegistryTests: XCTestCase {
 
     func testTrap66_grantOfAnAbandonedCallIsReleased() throws {
         let client = Client()
-        XCTAssertFalse(try client.acquire(10, isAbandoned: true).isUsable)
-        _ = client.stop()
+        let (tenure, isUsable) = try client.acquire(10, isAbandoned: true)
+        XCTAssertFalse(isUsable)
+        client.release(tenure)
         let releases = client.takeReleases()
         XCTAssertEqual(releases.map(\.claim), [ClaimReference(id: ClaimID(10), name: "jobs/10")])
     }
@@ -325,9 +373,9 @@ final class TenureRegistryTests: XCTestCase {
         XCTAssertFalse(working.withValidity { validity, now in validity.beginWork(now: now) })
         let beginning = try client.acquire(11, isScoped: true).tenure
         _ = try client.acquire(12)
-        XCTAssertEqual(client.stop(), [.cancelWork, .leaveToOwner, .release])
+        XCTAssertEqual(client.stop(), [.cancelWork, .leaveToOwner, .leaveToExpire])
         XCTAssertTrue(beginning.withValidity { validity, now in validity.beginWork(now: now) })
-        XCTAssertEqual(client.takeReleases().map(\.claim.name), ["jobs/12"])
+        assertEmpty(client.takeReleases())
         working.now = client.harness.now
         XCTAssertNil(working.withValidity { validity, now in validity.finishWork(now: now) })
         client.release(working)

@@ -70,7 +70,8 @@ import Testing
             stopping.send()
             try? await Task.sleep(for: hour)
             #expect(throws: LeaseLostError.self) { try lease.check() }
-            await #expect(throws: LeaseLostError.self) { try await lease.save([1]) }
+            try await lease.save([1])
+            await #expect(throws: LeaseLostError.self) { try await lease.save([2]) }
             interrupted.send()
         }
         let (grace, onLoss) = (Duration.seconds(10), LossPolicy.notify { _ in Issue.record("no loss") })

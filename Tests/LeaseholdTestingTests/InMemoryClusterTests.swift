@@ -12,6 +12,7 @@ struct InMemoryClusterTests {
 
         #expect(lease.isHeld)
         await #expect(throws: LeaseholdError.self) { _ = try await other.acquire("jobs/nightly", ttl: .seconds(15)) }
+        try await lease.release()
         await client.close()
         let next = try await other.acquire("jobs/nightly", ttl: .seconds(15))
         #expect(next.token > lease.token)

@@ -52,6 +52,20 @@ import Testing
         await other.close()
     }
 
+    @Test(arguments: [Duration.zero, .seconds(2)])
+    func onlyTheFirstSaveOfOverdueWorkSucceeds(grace: Duration) async throws {
+        let (client, other) = (cluster.client(eventHandlers: [events]), cluster.client())
+        let (call, lease) = try await start(.lease, on: client, grace: grace)
+        await client.close()
+        try await lease.save("finished".utf8)
+        await #expect(throws: LeaseLostError.self) { try await lease.save("again".utf8) }
+        #expect(throws: LeaseLostError.self) { try lease.check() }
+        #expect(try await other.getRecord("a/0")?.contentString == "finished")
+        mayReturn.send()
+        _ = await call.result
+        await other.close()
+    }
+
     @Test func limitOfTheCloseEndsTheWaitButNotTheRenewals() async throws {
         let (client, other, losses) = (
             cluster.client(eventHandlers: [events]), cluster.client(), Signal<LeaseLostError>()

@@ -94,6 +94,7 @@ import Testing
         let successor = try #require(await holder.waiters(for: "jobs/a").first)
         await expectPause { try await lease.transfer(to: successor.claimID) }
         await cluster.advance(by: .seconds(60))
+        #expect(lease.isHeld && !lease.isStopping)
         #expect(try await holder.get("jobs/a").holders.map(\.token) == [lease.token])
         waiting.cancel()
         try await lease.release()

@@ -18,6 +18,7 @@ struct EventTests {
         .atRisk(name: "jobs/a", token: token, remaining: .seconds(9)),
         .ending(name: "jobs/a", token: token, .revoked(by: "ann", note: "upgrade"), remaining: .seconds(9)),
         .dropped(name: "jobs/a", token: token, remaining: .seconds(9)), .lost(loss), .lost(release),
+        .leftAtClose(name: "jobs/a", token: token, remaining: .seconds(9)),
         .bodyFailed(name: "jobs/a", token: token, error: "SQLite error 5", retryAfter: .seconds(1)),
         .bodyOverdue(name: "jobs/a", token: token, sinceStop: .seconds(10)),
         .bodyStillRunning(loss), .releaseFailed(name: "jobs/a", token: token, .unknown(.timedOut)),

@@ -4,16 +4,39 @@ import Testing
 
 /// The start and the end of a client.
 struct StopTests {
-    @Test func stopReleasesAllLeases() async throws {
+    /// Registers members, whose leases the client releases itself when it closes. Returns when all are registered.
+    private func register(_ count: Int, under prefix: String, with client: LeaseClient) async -> [Task<Void, any Error>]
+    {
+        var calls: [Task<Void, any Error>] = []
+        for number in 0..<count {
+            let isRegistered = Gate()
+            calls.append(
+                Task {
+                    try await client.register("\(prefix)\(number)", value: [UInt8](), ttl: .seconds(3_600)) { member in
+                        try await member.waitUntilRegistered()
+                        isRegistered.open()
+                        try await Task.sleep(for: .seconds(3_600))
+                    }
+                })
+            await isRegistered.wait()
+        }
+        return calls
+    }
+
+    @Test func trap60_stopLeavesAnAcquiredLeaseToItsWork() async throws {
         let recorder = EventRecorder()
         let (client, other) = (try SharedNode.client(eventHandler: recorder), try SharedNode.client())
         let lease = try await client.acquire("stop/held", ttl: .seconds(3_600))
         await client.close()
-        #expect(!lease.isHeld)
-        #expect(try await lease.waitUntilLost().reason == .released)
-        #expect(try await other.get("stop/held").isHeld == false)
         await client.close()
+        #expect(lease.isHeld && lease.isStopping)
+        #expect(try await other.get("stop/held").isHeld)
+        try await lease.save("last".utf8)
+        #expect(try await lease.release() == .released)
+        #expect(try await other.get("stop/held").isHeld == false)
         await other.close()
+        await client.flushEvents()
+        #expect(recorder.events.count { $0.name == "lease_left_at_close" } == 1)
         #expect(recorder.losses == [LeaseLostError.of(lease, .released)])
     }
 
@@ -23,10 +46,9 @@ struct StopTests {
         configuration.maxConcurrentRequests = 3
         let client = try LeaseClient(configuration: configuration, eventHandlers: [recorder])
         let other = try SharedNode.client()
-        var leases: [Lease] = []
-        for number in 0..<20 { leases.append(try await client.acquire("stop/many/\(number)", ttl: .seconds(3_600))) }
+        let calls = await register(20, under: "stop/many/", with: client)
+        defer { for call in calls { call.cancel() } }
         await client.close(within: .seconds(600))
-        #expect(leases.allSatisfy { !$0.isHeld })
         #expect(try await other.list(prefix: "stop/many/").leases.isEmpty)
         await other.close()
     }
@@ -36,10 +58,8 @@ struct StopTests {
         var configuration = LeaseClient.Configuration(endpoints: [node.endpoint])
         configuration.maxConcurrentRequests = 3
         let client = try LeaseClient(configuration: configuration, eventHandlers: [recorder])
-        var leases: [Lease] = []
-        for number in 0..<8 {
-            leases.append(try await client.acquire("stop/unreleased/\(number)", ttl: .seconds(3_600)))
-        }
+        let calls = await register(8, under: "stop/unreleased/", with: client)
+        defer { for call in calls { call.cancel() } }
         await node.setOutput(.dropped)
         await client.close(within: .milliseconds(50))
         @Sendable func failures(_ events: [LeaseClient.Event]) -> [(token: Lease.Token, error: LeaseholdError)] {
@@ -50,7 +70,7 @@ struct StopTests {
         }
         await recorder.wait { events in failures(events).count >= 8 }
         let reported = failures(recorder.events)
-        #expect(reported.count == 8 && Set(reported.map(\.token)) == Set(leases.map(\.token)))
+        #expect(reported.count == 8 && Set(reported.map(\.token)).count == 8)
         // Three releases were sent, and the others were not.
         #expect(reported.count { $0.error == .notDone(.stopped) } >= 5)
         #expect(reported.allSatisfy { $0.error == .notDone(.stopped) || $0.error == .unknown(.stopped) })
@@ -91,11 +111,11 @@ struct StopTests {
     @Test func cancellingRunReleasesLeases() async throws {
         let (client, other) = (try SharedNode.client(), try SharedNode.client())
         let running = Task { try await client.run() }
-        let lease = try await client.acquire("stop/cancelled", ttl: .seconds(3_600))
+        let calls = await register(1, under: "stop/cancelled/", with: client)
+        defer { for call in calls { call.cancel() } }
         running.cancel()
         await #expect(throws: CancellationError.self) { try await running.value }
-        #expect(!lease.isHeld)
-        while try await other.get("stop/cancelled").isHeld { await Task.yield() }
+        while try await other.get("stop/cancelled/0").isHeld { await Task.yield() }
         await other.close()
     }
 

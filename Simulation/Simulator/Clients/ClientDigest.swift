@@ -88,8 +88,9 @@ struct ClientDigest {
         switch state {
         case .held(let until): add(30, until.rawValue)
         case .atRisk(let until): add(31, until.rawValue)
-        case .ending(let reason, let until):
+        case .ending(let reason, let until, let addedTime):
             add(32, until.rawValue)
+            if let addedTime { add(34, addedTime.lossAt.rawValue) }
             add(reason)
         case .lost(let reason):
             add(33)

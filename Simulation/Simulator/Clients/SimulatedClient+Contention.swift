@@ -127,7 +127,7 @@ extension SimulatedClient {
         guard !known.isEmpty else { return false }
         var claim = known[Int(random.below(UInt64(known.count)))]
         if random.chance(1, in: 4) { claim.name = "" }
-        let grace = random.duration(in: .zero...(.seconds(4)))
+        let grace = random.duration(in: .zero...(.seconds(8)))
         let ends: [ForcedEndMode] = [.afterGrace(.zero), .now, .afterGrace(grace)]
         let expected = ForcedEnd(
             claim: claim, mode: ends[Int(random.below(3))], by: label,

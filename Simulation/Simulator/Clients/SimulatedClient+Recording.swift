@@ -78,7 +78,7 @@ extension SimulatedClient {
         let event: LeaseNotification.Event
         switch state {
         case .held(let until): event = .held(until: validityEnd(until, world, now))
-        case .ending(.revoked, let until): event = .ending(.revoked, until: validityEnd(until, world, now))
+        case .ending(.revoked, let until, _): event = .ending(.revoked, until: validityEnd(until, world, now))
         case .lost(.expired): event = .ended(.expired)
         case .lost(.claimUnknown): event = .unknown
         default: return

@@ -61,7 +61,9 @@ extension SimulatedClient {
             switch order {
             case .cancelWork, .awaitWork: cancelWork(tenure, world)
             case .leaveToOwner: break
-            case .release:
+            // Other leases without a scope are released at once, as the SDK releases its registrations.
+            case .leaveToExpire where tenure.random.chance(1, in: 2): cancelWork(tenure, world)
+            case .release, .leaveToExpire:
                 if !endTenure(tenure, .released, isRevoked: false, world) {
                     tenureOutcomes.recordStart(tenure.details.claim)
                 }
@@ -129,20 +131,22 @@ extension SimulatedClient {
         }
     }
 
-    /// Closes the client when all releases are done or the time is over. Ends the process, unless it waits for overdue
-    /// work.
+    /// Closes the client when all releases are done or the time is over. Ends the process, unless it waits for work
+    /// that is overdue or has no scope.
     func finishStop(_ world: World) {
         guard let limit = stopDeadline, let core else { return }
         let now = steadyNow(world)
         if isClosed {
-            guard tenureManager.isDone(core), !tenureManager.hasOverdueWork else { return }
+            // The program waits for its last releases, but not for the cancels of its acquires.
+            let hasReleased = tenureOutcomes.pending.isEmpty || tenureManager.isDone(core)
+            guard hasReleased, !tenureManager.hasLeasesInUse else { return }
         } else {
             guard tenureManager.isDone(core) || now >= limit else { return }
             for tenure in self.core?.mutate({ core in tenureManager.close(&core, now: now) }) ?? [] {
                 cancelWork(tenure, world)
             }
             // Some programs exit as soon as `close` has returned.
-            isClosed = tenureManager.hasOverdueWork && random.chance(3, in: 4)
+            isClosed = tenureManager.hasLeasesInUse && random.chance(3, in: 4)
             if isClosed { return world.scheduleTurn(self) }
         }
         self.core?.shutDown(now: now)

@@ -87,7 +87,7 @@ extension SimulatedClient {
         let hangs = random.chance(1, in: 6) ? random.duration(in: .zero...workload.hold.upperBound) : nil
         let holding = TenureValidity(
             heldUntil: facts.heldUntil, progressTimeout: holdsUntilStopped ? nil : checkpoint,
-            isScoped: random.chance(1, in: 2), now: now)
+            isScoped: random.chance(1, in: 2) || holdsUntilStopped, now: now)
         let tenure = SimulatedTenure(lease, facts, holding, random) { [unowned self, unowned world] in steadyNow(world)
         }
         tenure.progressedAt = now
@@ -127,14 +127,14 @@ extension SimulatedClient {
         guard let (tenure, transition) = change ?? nil else { return }
         switch transition {
         case .atRisk: break
-        case .renewed, .ending:
+        case .renewed, .ending, .endingLater:
             tenure.isTransferring = false
             world.exclusion.recordExtension(
                 tenure.name, tenure.token, of: processIndex, label,
                 until: trueTime(of: tenure.validity.heldUntil, world),
                 capacity: world.checks.claims.capacity(of: tenure.token, tenure.name), &world.findings)
             // A grace period is not a renewal.
-            if case .renewed = transition { checkWorkLimit(tenure, world) }
+            if tenure.validity.pendingEndReason == nil { checkWorkLimit(tenure, world) }
             if isClosed, tenure.validity.overdue != nil { counters.renewedAfterClose += 1 }
         case .expired:
             if endTenure(tenure, .expiredLocally, isRevoked: false, world) { counters.renewedAfterExpiration += 1 }
@@ -149,7 +149,7 @@ extension SimulatedClient {
         let overruns = core?.mutate { core in tenureManager.takeOverruns(&core, now: now) } ?? []
         for (tenure, overrun) in overruns {
             switch overrun {
-            case .interrupted: cancelWork(tenure, world)
+            case .interrupted, .revocationGraceEnded, .addedTimeEnded: cancelWork(tenure, world)
             case .overdue: checkOverdue(tenure, world)
             case .stillOverdue: break
             case .hung:
@@ -247,7 +247,13 @@ extension SimulatedClient {
         }
         let (status, mustNotify) = tenure.validity.recordCheck(now: now)
         // The work sees that its lease has ended and stops. The core finds out by itself.
-        guard case .held = status else { return }
+        guard case .held = status else {
+            // Work that has outlasted its grace may still write once, so its lease must be held.
+            if tenure.validity.beginLateSave(now: now) {
+                accessResource(tenure.name, tenure.token, isHeld: true, world)
+            }
+            return
+        }
         tenure.progressedAt = now
         if mustNotify {
             tenuresWithProgress.append(tenure)
@@ -283,16 +289,6 @@ extension SimulatedClient {
             .abandonedLeasesBecomeFree, by: label,
             "holds \(tenure.name) with token \(tenure.token) until \(seconds(tenure.validity.heldUntil)) of its clock",
             "its work was last active at \(seconds(limit)) including the TTL of \(tenure.details.ttl)")
-    }
-}
-
-extension LossReason {
-    /// True if the cluster may still have the claim.
-    var isLocalExpiration: Bool {
-        switch self {
-        case .expiredLocally, .processPaused: true
-        default: false
-        }
     }
 }
 

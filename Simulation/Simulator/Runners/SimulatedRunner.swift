@@ -103,7 +103,7 @@ final class SimulatedRunner: CoreProcess {
         (phase, messages) = (.running, [])
         (claim, token) = (ClaimReference(id: lease.claim, name: lease.name), lease.token)
         state = RunnerState(heldUntil: [lease.heldUntil], ttl: ttl, grace: grace)
-        // A periodic job limits the wait for its worker.
+        // A periodic job and a partition with a record limit the wait for the worker.
         let maxWait: Wait = random.chance(1, in: 4) ? .upTo(random.duration(in: .zero...ttl)) : .forever
         let initial = GuardianState(
             state.deadlines, grace: grace, sendsTerminateFirst: random.chance(3, in: 4), maxWait: maxWait)
@@ -163,7 +163,8 @@ final class SimulatedRunner: CoreProcess {
         world.schedule(after: delay) { [unowned self, unowned world, token] in
             guard hasFaults, isUp, guardian.isUp, token == self.token else { return }
             if random.chance(1, in: 3) {
-                let grace = random.duration(in: .zero...ttl)
+                // A long grace gives the command added time.
+                let grace = random.duration(in: .zero...(ttl * 2 + .seconds(2)))
                 let mode: ForcedEndMode = random.chance(1, in: 2) ? .afterGrace(.zero) : .afterGrace(grace)
                 operations.append(.forceEnd(ForcedEnd(claim: claim, mode: mode, by: "operator")))
                 world.scheduleTurn(self)

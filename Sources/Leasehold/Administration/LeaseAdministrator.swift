@@ -27,7 +27,7 @@ public struct LeaseAdministrator: Sendable {
 
     /// Ends a claim. By default, its holder has until its deadline to stop.
     ///
-    /// The claim is not renewed any more. Its holder learns of it with the next renewal (``Lease/pendingEndReason``).
+    /// The claim is not extended any more. Its holder learns of it with the next renewal (``Lease/pendingEndReason``).
     /// Others get the lease when the holder has released it, or after its deadline and the grace period. A second call
     /// for the same claim changes nothing, except with `immediately`.
     /// - Parameters:

@@ -73,7 +73,8 @@ extension LeaseClient {
             task.cancel()
         }
         for tenure in tenures { thread.limitWork(under: tenure, options.grace, options.progressTimeout) }
-        let work = SharedTenure.Work(cancel: interrupt, onLoss: LossHandler(options.onLoss))
+        let work = SharedTenure.Work(
+            cancel: interrupt, onLoss: LossHandler(options.onLoss), cancelTask: task.cancel, tenures: tenures)
         end.hasStarted = !tenures.contains { $0.beginWork(work) }
         var result: Result?
         if end.hasStarted {

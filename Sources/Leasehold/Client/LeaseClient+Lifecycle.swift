@@ -49,15 +49,17 @@ extension LeaseClient {
     /// Stops all work in order, and returns when the client has ended.
     ///
     /// The client is drained (``drain()``), and new acquires fail from now on. All bodies are asked to stop
-    /// (``Lease/isStopping``), and their leases are released when they have returned. All other leases are released at
-    /// once, and calls in flight are completed. A body is cancelled at the end of its grace. If it still runs a second
+    /// (``Lease/isStopping``), and their leases are released when they have returned. Calls in flight are completed. A
+    /// body is cancelled at the end of its grace. If it still runs a second
     /// later, it is overdue: the call does not wait for it, but its lease is renewed until it returns, and then released.
-    /// A ``Lease`` that the program has dropped is left to expire.
+    ///
+    /// A lease from `acquire` is neither released nor awaited, because its work may still run. It gets
+    /// ``Lease/isStopping``, and is no longer renewed. Its `check`, `save` and `release` work until its validity ends.
     ///
     /// A body that calls this cannot wait for itself: the call then returns at once.
     ///
     /// Until the client has ended, it still accepts other calls, such as reads, so that work in progress can finish.
-    /// After that, every call fails with `.notDone(.stopped)`.
+    /// After that, every other call fails with `.notDone(.stopped)`.
     ///
     /// Without a limit, the call goes on while releases succeed. If the cluster does not answer, it returns one second after
     /// the last body, and the leases expire. Cancelled calls, registrations that end, ``drain()`` and this call share

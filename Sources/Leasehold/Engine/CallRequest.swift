@@ -35,6 +35,8 @@ struct CallTraits: Sendable {
     var waitsForever = false
     /// Whether the request would never end by itself, so that it ends when the client drains.
     var endsWhenDraining = false
+    /// Whether a closed client still sends the request, for a lease that is in use.
+    var outlastsClose = false
     /// The tenure of the job whose success the request records.
     var succeededJob: SharedTenure?
 }

@@ -21,6 +21,10 @@ extension ClientEngine {
             case .overdue: handleOverdueBody(of: tenure, now)
             case .stillOverdue: warnOfOverdueBody(of: tenure, now)
             case .hung: endLostTenure(tenure, .hung, now)
+            case .revocationGraceEnded:
+                thread.environment?.recordInterruption()
+                if let work = tenure.work { thread.callbackQueue.run(work.cancelTask) }
+            case .addedTimeEnded: signalRevocation(of: tenure, now)
             }
             // This may be the last body that a stopping client has waited for.
             if overrun == .overdue || overrun == .hung { stopDeadline = stopDeadline.map { min($0, now) } }

@@ -59,15 +59,23 @@ extension ClientEngine {
             let remaining = Duration(until - now)
             thread.callbackQueue.notify(
                 .ending(name: name, token: token, TenureEndReason(reason), remaining: remaining))
-            guard isFirst else { return }
-            guard let work = tenure.work else { return stopWork(under: tenure, now) }
-            work.onLoss.handleLoss(tenure.lostError(TenureEndReason(reason)), thread.callbackQueue)
-            thread.callbackQueue.run(work.cancel)
+            if isFirst { signalRevocation(of: tenure, now) }
+        case .endingLater(let reason, let addedTime):
+            thread.callbackQueue.notify(
+                .ending(name: name, token: token, TenureEndReason(reason), remaining: Duration(addedTime.end - now)))
+            for tenure in tenure.work?.tenures ?? [tenure] { tenure.announceEnd() }
         case .expired: endLostTenure(tenure, .expiredLocally, now)
         case .lost(let reason):
             if unscopedTenures[text: name]?.tenure === tenure { unscopedTenures[text: name] = nil }
             endLostTenure(tenure, reason, now)
         }
+    }
+
+    /// Signals a revocation to the work as a loss. The lease stays held until its validity ends.
+    mutating func signalRevocation(of tenure: SharedTenure, _ now: MonotonicTime) {
+        guard let work = tenure.work, let reason = tenure.pendingEndReason else { return stopWork(under: tenure, now) }
+        work.onLoss.handleLoss(tenure.lostError(reason), thread.callbackQueue)
+        thread.callbackQueue.run(work.cancel)
     }
 
     mutating func endLostTenure(_ tenure: SharedTenure, _ reason: LossReason, _ now: MonotonicTime) {
@@ -108,16 +116,16 @@ extension ClientEngine {
 
     /// Reports a lease that the program has dropped without a release. It is still renewed, because its work may run.
     func handleDroppedLease(_ tenure: SharedTenure) {
-        let isDropped = tenure.withValidity { validity, now in
+        let mustWarn = tenure.withValidity { validity, now in
             switch validity.status(now: now) {
             case .held: validity.isDropped = true
             // If the transfer in flight fails, the lease is held again.
             case .ended(.transferred): validity.isDropped = validity.endReason == nil
             case .ended: break
             }
-            return validity.isDropped
+            return validity.isDropped && !validity.isLeftAtClose
         }
-        guard isDropped else { return }
+        guard mustWarn else { return }
         thread.callbackQueue.warn(
             .dropped(name: tenure.name, token: tenure.token, remaining: tenure.remaining))
     }

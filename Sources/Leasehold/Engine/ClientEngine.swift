@@ -82,7 +82,7 @@ struct ClientEngine: ~Copyable {
     private var stopLimit: MonotonicTime { min(givenStopLimit, max(defaultStopLimit, cleanupTimer.extendedUntil)) }
     /// When a stopped client next checks whether it has anything to wait for; nil before it is stopped.
     var stopDeadline: MonotonicTime?
-    /// Whether `close` has returned, and the thread runs only for the leases of overdue bodies.
+    /// Whether `close` has returned, and the thread runs only for leases that are still in use.
     private var isClosed = false
     /// The client object no longer exists. The thread ends with its last lease.
     var isClientUnreferenced = false
@@ -140,12 +140,12 @@ struct ClientEngine: ~Copyable {
                 notifyReleaseFailures()
                 completeDrain()
                 if isClosed {
-                    if isIdle, !tenures.hasOverdueWork { break }
+                    if isIdle, !tenures.hasLeasesInUse { break }
                 } else if isDone() {
                     for tenure in tenures.close(&loop.cores[0], now: thread.now) {
                         handleOverdueBody(of: tenure, thread.now)
                     }
-                    guard tenures.hasOverdueWork else { break }
+                    guard tenures.hasLeasesInUse else { break }
                     closeForCallers(thread.now)
                 }
                 try runTurn()
@@ -239,7 +239,7 @@ struct ClientEngine: ~Copyable {
 
     private var isIdle: Bool { tenures.isDone(loop.cores[0]) && waitingCalls.isEmpty }
 
-    /// Whether the client has ended for its callers. Its thread may still have to serve overdue bodies.
+    /// Whether the client has ended for its callers. Its thread may still have to serve leases that are in use.
     private mutating func isDone() -> Bool {
         guard let stopDeadline else { return isClientUnreferenced && isIdle && pauses.isEmpty }
         let now = thread.now
@@ -305,7 +305,8 @@ struct ClientEngine: ~Copyable {
         loop.scheduleTurn(of: 0)
     }
 
-    /// Stops all bodies, whose leases are released when they have returned (trap 60), and releases all other leases.
+    /// Stops all bodies, whose leases are released when they have returned (trap 60). Leases from `acquire` are left
+    /// to the program.
     private mutating func beginStop(_ deadline: MonotonicTime?, isGiven: Bool, _ now: MonotonicTime) {
         let grace = tenures.all.compactMap { $0.withValidity { validity, _ in validity.grace } }.max() ?? .zero
         let workEnd: MonotonicTime = now + grace + TenureValidity.returnAllowance
@@ -325,23 +326,30 @@ struct ClientEngine: ~Copyable {
             case .cancelWork, .awaitWork: stopWork(under: tenure, now)
             case .leaveToOwner: break
             // The drain has released all registrations.
-            case .release: if tenure.use != .registration { releaseUnused(tenure, now) }
+            case .leaveToExpire where tenure.use == .registration, .release where tenure.use == .registration: break
+            case .leaveToExpire:
+                stopWork(under: tenure, now)
+                thread.callbackQueue.warn(
+                    .leftAtClose(name: tenure.name, token: tenure.token, remaining: tenure.remaining))
+            case .release: releaseUnused(tenure, now)
             }
         }
-        for entry in waitingCalls.remove(where: { !$0.call.traits.continuesWhenAbandoned }) {
+        for entry in waitingCalls.remove(where: {
+            !$0.call.traits.continuesWhenAbandoned && !$0.call.traits.outlastsClose
+        }) {
             entry.continuation.resume(returning: .failure(.notDone(.stopped)))
         }
         (lastCleanupStart, stopDeadline) = (now, now + CleanupTimer.shortLimit)
         loop.scheduleTurn(of: 0)
     }
 
-    /// Ends all calls except releases, and lets `close` return.
+    /// Ends all calls except releases and saves, and lets `close` return.
     private mutating func closeForCallers(_ now: MonotonicTime) {
         isClosed = true
-        for entry in waitingCalls.remove(where: { $0.call.traits.queue != .releases }) {
+        for entry in waitingCalls.remove(where: { !$0.call.traits.outlastsClose }) {
             entry.continuation.resume(returning: .failure(.notDone(.stopped)))
         }
-        for case .some(let open) in calls where open.call.traits.queue != .releases {
+        for case .some(let open) in calls where !open.call.traits.outlastsClose {
             loop.cores[0].abandon(open.handle, now: now)
         }
         loop.scheduleTurn(of: 0)

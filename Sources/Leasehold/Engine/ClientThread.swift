@@ -84,16 +84,18 @@ final class ClientThread: Sendable {
 
     /// Performs a write under a lease for the application. If the lease is lost meanwhile, abandons the write and throws
     /// ``LeaseLostError``.
+    /// - Parameter isLate: The write is the one save after the grace, which only the end of the tenure abandons.
     /// - Parameter onCancel: Handles the cancellation of the calling task.
     func perform<Request: CallRequest>(
-        _ call: TypedCall<Request>, whileUsable tenure: SharedTenure, onCancel: @Sendable () -> Void
+        _ call: TypedCall<Request>, whileUsable tenure: SharedTenure, isLate: Bool = false,
+        onCancel: @Sendable () -> Void
     ) async throws -> Request.Answer {
         let watching = Task {
-            if await tenure.waitForEndOfUse() { enqueue(.abandon(call)) }
+            if await tenure.waitForEndOfUse(isLate: isLate) { enqueue(.abandon(call)) }
         }
         defer { watching.cancel() }
         do throws(LeaseholdError) { return try await perform(call, onCancel: onCancel) } catch {
-            throw tenure.loss ?? error.forCaller
+            throw (isLate ? tenure.endReason.map(tenure.lostError) : tenure.loss) ?? error.forCaller
         }
     }
 
@@ -147,7 +149,9 @@ final class ClientThread: Sendable {
     /// Ends a tenure, and reports that once. Returns the work to cancel.
     func end(_ tenure: SharedTenure, _ reason: LossReason, after failure: EndpointFailure?) -> SharedTenure.Work? {
         guard let ended = tenure.end(reason, after: failure) else { return nil }
-        callbackQueue.reportEnd(tenure.lostError(TenureEndReason(reason)))
+        // The warning at the close has announced this expiration.
+        let isAnnounced = reason == .shutDown && tenure.withValidity { validity, _ in validity.isLeftAtClose }
+        if !isAnnounced { callbackQueue.reportEnd(tenure.lostError(TenureEndReason(reason))) }
         return ended.work
     }
 
@@ -158,7 +162,7 @@ final class ClientThread: Sendable {
     private func submit(_ command: CommandQueue.Command) -> LeaseholdError.NotDoneReason? {
         start()
             ?? commandQueue.withLock { queue -> LeaseholdError.NotDoneReason? in
-                if let reason = queue.unavailableReason, !queue.isLateRelease(command) { return reason }
+                if let reason = queue.unavailableReason, !queue.isServedAfterClose(command) { return reason }
                 if queue.commands.count >= CommandQueue.maxCommands {
                     // A release is always accepted. The acquire of its lease has made room for it.
                     guard case .submit(let call, _) = command, call.traits.continuesWhenAbandoned else {
@@ -214,7 +218,7 @@ final class ClientThread: Sendable {
         return reason
     }
 
-    /// Refuses all further calls except releases, and resumes the callers that wait for the end of the client.
+    /// Refuses all further calls except releases and saves, and resumes the callers that wait for the end of the client.
     func handleClose() {
         let waiters = commandQueue.withLock { queue in
             queue.phase = .closed

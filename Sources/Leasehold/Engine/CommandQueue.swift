@@ -37,7 +37,7 @@ struct CommandQueue {
     enum Phase {
         case notStarted
         case running
-        /// The client is closed. The thread only renews the leases of overdue bodies, and releases them.
+        /// The client is closed. The thread only serves the leases of overdue bodies, and those from `acquire`.
         case closed
         case ended(LeaseholdError.NotDoneReason)
     }
@@ -77,10 +77,10 @@ struct CommandQueue {
         }
     }
 
-    /// Whether a command is a release that a closed client still sends.
-    func isLateRelease(_ command: Command) -> Bool {
+    /// Whether a command is a call that a closed client still sends.
+    func isServedAfterClose(_ command: Command) -> Bool {
         guard case .closed = phase, case .submit(let call, _) = command else { return false }
-        return call.traits.queue == .releases
+        return call.traits.outlastsClose
     }
 
     /// Marks the thread as ended, and returns what it did not handle.

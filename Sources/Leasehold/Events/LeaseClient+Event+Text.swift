@@ -11,6 +11,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .atRisk: "lease_at_risk"
         case .ending: "lease_ending"
         case .dropped: "lease_dropped"
+        case .leftAtClose: "lease_left_at_close"
         case .waitingForOwnLease: "waiting_for_own_lease"
         case .lost(let loss): loss.reason == .released ? "lease_released" : "lease_lost"
         case .bodyFailed: "body_failed"
@@ -43,7 +44,8 @@ extension LeaseClient.Event: CustomStringConvertible {
             }
         case .ending: .notice
         case .acquireFailed, .atRisk, .dropped, .waitingForOwnLease, .releaseFailed, .clusterChanged, .eventsDropped,
-            .identityExpires, .fileUnusable, .bodyFailed, .bodyOverdue, .successDelayed, .successNotRecorded:
+            .identityExpires, .fileUnusable, .bodyFailed, .bodyOverdue, .successDelayed, .successNotRecorded,
+            .leftAtClose:
             .warning
         case .bodyStillRunning: .error
         }
@@ -64,6 +66,9 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .ending(let name, _, let reason, let remaining): "lease '\(name)' ends in \(remaining): \(reason)"
         case .dropped(let name, _, _):
             "lease '\(name)' was dropped without a release, and stays held until the client closes: use withLease"
+        case .leftAtClose(let name, _, let remaining):
+            "the client has closed, so lease '\(name)' is no longer renewed, and expires in "
+                + "\(formatRemaining(Nanoseconds(remaining))): call release when its work has ended"
         case .waitingForOwnLease(let name, let token):
             "waiting for lease '\(name)', which this client holds with token \(token): release it first"
         case .lost(let loss):
@@ -105,7 +110,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .acquireFailed(let name, let error, let delay):
             ["lease": name, "code": error.code, "retry_after_ms": delay.wholeMilliseconds]
         case .renewed(let name, let token, let remaining), .atRisk(let name, let token, let remaining),
-            .dropped(let name, let token, let remaining):
+            .dropped(let name, let token, let remaining), .leftAtClose(let name, let token, let remaining):
             Self.lease(name, token, ["remaining_ms": remaining.wholeMilliseconds])
         case .ending(let name, let token, let reason, let remaining):
             Self.lease(name, token, ["reason": reason.code, "remaining_ms": remaining.wholeMilliseconds])

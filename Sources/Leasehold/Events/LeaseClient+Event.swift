@@ -37,11 +37,14 @@ extension LeaseClient {
         case renewed(name: String, token: Lease.Token, remaining: Duration)
         /// A renewal failed. The client retries it for the remaining time, and has lost nothing yet.
         case atRisk(name: String, token: Lease.Token, remaining: Duration)
-        /// An administrator ends the lease. It is held for the remaining time, and not renewed.
+        /// An administrator ends the lease. It is held for the remaining time at most.
         case ending(name: String, token: Lease.Token, TenureEndReason, remaining: Duration)
         /// The program dropped its last reference to a lease without releasing it. The lease is held for the
         /// remaining time, and renewed until the client is closed.
         case dropped(name: String, token: Lease.Token, remaining: Duration)
+        /// The client has closed while the program held a lease from `acquire`. Unless the program releases it, the lease
+        /// expires after the remaining time, which no further event reports.
+        case leftAtClose(name: String, token: Lease.Token, remaining: Duration)
         /// An acquire waits for a lease that this client holds through `acquire`. It hangs unless another task releases
         /// the lease. Reported once for each tenure.
         case waitingForOwnLease(name: String, token: Lease.Token)

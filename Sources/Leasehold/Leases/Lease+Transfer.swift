@@ -1,15 +1,17 @@
 internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdWire
 
 extension Lease {
     /// Transfers the lease to a claim in its queue, ahead of all others. The new holder gets it like any other grant.
     ///
     /// Use this for planned changes, for example to let an upgraded instance lead.
     ///
-    /// From the moment of the call, the lease is unusable: ``isStopping`` is true, ``check()`` throws, and a body is
-    /// cancelled. That is no loss, and `lead` ends. If the transfer fails, the lease stays unusable until it is released.
-    /// The cancellation of a body does not end the call.
+    /// The call first reads the lease for at most a second. If the lease is paused, the call fails and the work continues.
+    /// Otherwise the lease becomes unusable before the transfer is sent: ``isStopping`` is true, ``check()`` throws, and
+    /// a body is cancelled. That is no loss, and `lead` ends. If the transfer fails, the lease stays unusable until it is
+    /// released. The cancellation of a body does not end the call.
     ///
     /// ```swift
     /// let waiters = try await client.waiters(for: lease.name)
@@ -25,7 +27,9 @@ extension Lease {
     @discardableResult
     public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws -> Token {
         let successor = LeaseholdBase.ClaimID(claim.rawValue)
-        let transfer = tenure.beginTransfer(to: successor) { [tenure, thread] in
+        let transfer = tenure.beginTransfer { [tenure, thread] in
+            let remaining = try await thread?.refuseTransferDuringPause(of: tenure, timeout: timeout)
+            _ = tenure.withValidity { validity, now in validity.resign(.transferred(to: successor), now: now) }
             _ = tenure.stop()
             tenure.work?.cancel()
             guard let thread else {
@@ -33,7 +37,8 @@ extension Lease {
                 return Token(rawValue: tenure.token.rawValue &+ 1)
             }
             do throws(LeaseholdError) {
-                return try await thread.perform(TransferRequest(tenure: tenure, successor: successor), timeout: timeout)
+                return try await thread.perform(
+                    TransferRequest(tenure: tenure, successor: successor), timeout: remaining)
             } catch { throw tenure.errorOfFailedTransfer(error) }
         }
         if let transfer {
@@ -43,8 +48,23 @@ extension Lease {
                 if !tenure.use.hasBody { transfer.cancel() }
             }
         }
-        guard let loss = tenure.loss else { preconditionFailure("an unusable lease stays so") }
-        throw loss
+        throw tenure.loss ?? tenure.lostError(TenureEndReason(.transferred(to: nil)))
+    }
+}
+
+extension ClientThread {
+    /// Throws if the lease is paused. The cluster would refuse the transfer too, but the work would have stopped by then.
+    /// - Returns: What is left of the timeout.
+    fileprivate func refuseTransferDuringPause(of tenure: SharedTenure, timeout: Duration?) async throws -> Duration {
+        let timeout = timeout ?? configuration.requestTimeout
+        let startedAt = now
+        let response = try? await perform(
+            CoreRequest.get(tenure.name, .linearizable), timeout: min(timeout / 2, .seconds(1)))
+        if let pause = response?.pauses.filter({ $0.covers(tenure.name) }).endingLast {
+            tenure.abandonTransfer()
+            throw LeaseholdError.refused(.paused(LeasePause(pause)))
+        }
+        return max(timeout - Duration(now - startedAt), timeout / 2)
     }
 }
 

@@ -161,8 +161,9 @@ public class Lease: @unchecked Sendable {
 
     /// Why an administrator is ending the lease; nil if no one is.
     ///
-    /// The lease is still held for the time in ``validFor``, but no longer renewed. The body of `withLease` is cancelled
-    /// at the beginning of this time, so that it can stop cleanly.
+    /// The lease is still held for the time in ``validFor``, and ``isStopping`` is true. A body is cancelled at once, so
+    /// that it can stop cleanly. If the administrator has given a grace, the body first gets its own `grace`, and renewals
+    /// extend ``validFor`` up to the end of the administrator's grace.
     ///
     /// ```swift
     /// if let reason = lease.pendingEndReason { print("stopping: \(reason)") }   // revoked by ann: host maintenance
@@ -261,7 +262,7 @@ struct ReleaseRequest: CallRequest {
 
     var traits: CallTraits {
         CallTraits(
-            event: .release, queue: .releases, continuesWhenAbandoned: true,
+            event: .release, queue: .releases, continuesWhenAbandoned: true, outlastsClose: true,
             succeededJob: tenure.recordsSuccess ? tenure : nil)
     }
 

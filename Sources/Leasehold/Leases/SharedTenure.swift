@@ -37,6 +37,7 @@ final class SharedTenure: Sendable {
             case .stop: validity.isStopping(now: now)
             case .endOfUse: validity.endReasonForWork != nil || validity.interruptedAt != nil
             case .end: validity.endReasonForWork != nil
+            case .endOfRenewals: validity.endReason != nil
             }
         }
 
@@ -58,6 +59,8 @@ final class SharedTenure: Sendable {
         case endOfUse
         /// The tenure has ended, or its work is overdue.
         case end
+        /// The tenure has ended, even if its work is overdue.
+        case endOfRenewals
     }
 
     /// A task that waits for a signal. The ID identifies it if it is cancelled.
@@ -68,6 +71,10 @@ final class SharedTenure: Sendable {
         /// Cancels the body. This runs code of the user.
         let cancel: @Sendable () -> Void
         var onLoss = LossHandler(.waitForBody)
+        /// Cancels only the task of the body, and starts no grace.
+        var cancelTask: @Sendable () -> Void = {}
+        /// All tenures of the body.
+        var tenures: [SharedTenure] = []
     }
 
     enum Status {
@@ -171,7 +178,10 @@ final class SharedTenure: Sendable {
 
     /// Waits in the background until the tenure or the grace of its work ends. Returns false if the calling task is
     /// cancelled.
-    func waitForEndOfUse() async -> Bool { await wait(for: .endOfUse, isInBackground: true) }
+    /// - Parameter isLate: The grace has already ended, so only the end of the tenure counts.
+    func waitForEndOfUse(isLate: Bool) async -> Bool {
+        await wait(for: isLate ? .endOfRenewals : .endOfUse, isInBackground: true)
+    }
 
     /// Waits for the stop signal. Returns false if the calling task is cancelled.
     func waitForStop() async -> Bool { await wait(for: .stop, isInBackground: false) }
@@ -237,16 +247,27 @@ final class SharedTenure: Sendable {
         return work
     }
 
-    /// Makes the lease unusable, and starts the task of its transfer. Returns nil if the lease is already unusable.
-    func beginTransfer(
-        to successor: ClaimID, _ operation: @escaping @Sendable () async throws -> Lease.Token
-    ) -> Task<Lease.Token, any Error>? {
+    /// Sets the stop signal without starting the grace, because an administrator is ending a lease of the same work.
+    func announceEnd() {
+        let waiters = state.withLock { state in
+            state.validity.isOtherLeaseEnding = state.validity.pendingEndReason == nil
+            return state.takeWaiters(now: now)
+        }
+        Self.resume(waiters)
+    }
+
+    /// Starts the task of a transfer. Returns nil if the lease is unusable, or if another transfer has begun.
+    func beginTransfer(_ operation: @escaping @Sendable () async throws -> Lease.Token) -> Task<Lease.Token, any Error>?
+    {
         state.withLock { state -> Task<Lease.Token, any Error>? in
-            guard state.validity.resign(.transferred(to: successor), now: now) else { return nil }
+            guard state.transfer == nil, case .held = state.validity.statusForWork(now: now) else { return nil }
             state.transfer = Task { try await operation() }
             return state.transfer
         }
     }
+
+    /// Forgets a transfer that was never sent, so that another one can begin.
+    func abandonTransfer() { state.withLock { $0.transfer = nil } }
 
     /// Waits for the result of a transfer, if one has begun. A release that overtook it would choose another successor.
     func waitForTransfer() async { _ = await state.withLock { $0.transfer }?.result }

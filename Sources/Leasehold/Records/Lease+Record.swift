@@ -18,6 +18,9 @@ extension Lease {
     /// is cancelled. It counts as progress of the work. Of calls that overlap, the later one wins. The `ttl` of the
     /// earlier call still takes effect, unless the later call names one.
     ///
+    /// After the grace of a body has ended, or the body has become overdue, one more save succeeds if the client still
+    /// holds the lease. That save is no progress, and later ones throw.
+    ///
     /// ```swift
     /// try await client.withLease("imports/orders", ttl: .seconds(15)) { lease in
     ///     var offset = lease.record?.contentString.flatMap { Int($0) } ?? 0
@@ -54,7 +57,11 @@ extension Lease {
     private func write(_ content: [UInt8]?, ttl: Duration?, replacing version: UInt64?, timeout: Duration?) async throws
         -> UInt64
     {
-        try check()
+        var isLate = false
+        do throws(LeaseLostError) { try check() } catch {
+            isLate = tenure.withValidity { validity, now in validity.beginLateSave(now: now) }
+            guard isLate else { throw error }
+        }
         let write = RecordWrite(
             name: name, content: content, version: version, claim: .keep(tenure.details.claim),
             ttl: ttl.map { Nanoseconds($0) })
@@ -63,7 +70,7 @@ extension Lease {
             defer { _ = recordProgress() }
             let timeout = timeout ?? Duration(tenure.details.ttl)
             do {
-                written = try await writeUntilLost(write, through: thread, timeout: timeout)
+                written = try await writeUntilLost(write, isLate: isLate, through: thread, timeout: timeout)
             } catch LeaseholdError.refused(.versionMismatch(let current)) where version == nil {
                 // A later write of this lease has overtaken this one, which counts as replaced at once.
                 return current
@@ -79,12 +86,12 @@ extension Lease {
     }
 
     /// Writes a record for as long as the work may use the lease. The cancellation that stops a body does not end the write.
-    private func writeUntilLost(_ write: RecordWrite, through thread: ClientThread, timeout: Duration) async throws
-        -> SaveRequest.Answer
-    {
+    private func writeUntilLost(
+        _ write: RecordWrite, isLate: Bool, through thread: ClientThread, timeout: Duration
+    ) async throws -> SaveRequest.Answer {
         let call = TypedCall(SaveRequest(write: write, tenure: tenure), timeout: timeout)
         do {
-            let answer = try await thread.perform(call, whileUsable: tenure) { [tenure] in
+            let answer = try await thread.perform(call, whileUsable: tenure, isLate: isLate) { [tenure] in
                 guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
                 // The last save of an interrupted body must not delay a shutdown during an outage.
                 if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
@@ -109,7 +116,7 @@ private struct SaveRequest: CallRequest {
     /// It may be the TTL of an earlier save: see ``SaveSequence``.
     let sentTTL = Monitor<Nanoseconds?>(nil)
 
-    var traits: CallTraits { CallTraits(event: .record) }
+    var traits: CallTraits { CallTraits(event: .record, outlastsClose: true) }
 
     func submit(
         to engine: inout ClientEngine, timeout: Nanoseconds, now: MonotonicTime

@@ -101,4 +101,6 @@ package enum ClientMark: UInt8, CoverageMark {
     case spareDialed
     /// A release was repeated without its reason, because the cluster was at level 1.
     case failureReasonDropped
+    /// A revocation has given a holder added time, in which its renewals go on.
+    case renewedInAddedTime
 }

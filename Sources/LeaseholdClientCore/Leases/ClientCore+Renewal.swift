@@ -74,8 +74,7 @@ extension ClientCore {
                 let granted = context.grantedRecords.first { $0.position == position }
                 handleQueueStatus(status, granted, of: lease, sentAt: attempt.sentAt)
             } else {
-                let end = cluster.validityEnd(of: status, sentAt: attempt.sentAt)
-                leases.apply(status, to: lease, validUntil: end, sentAt: attempt.sentAt, &context)
+                leases.apply(status, to: lease, by: cluster.validityRule, sentAt: attempt.sentAt, &context)
             }
         }
         requests.remove(request)

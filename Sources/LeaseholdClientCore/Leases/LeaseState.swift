@@ -17,8 +17,9 @@ package enum LeaseState: Hashable, Sendable {
     case held(until: MonotonicTime)
     /// A renewal failed. The lease is held until this time, and the client retries.
     case atRisk(until: MonotonicTime)
-    /// An administrator ends the lease. It is held until this time, and not renewed.
-    case ending(LossReason, until: MonotonicTime)
+    /// An administrator ends the lease. It is held until this time. With added time, the client keeps renewing it, and
+    /// reports this state again after each renewal.
+    case ending(LossReason, until: MonotonicTime, addedTime: AddedTime? = nil)
     /// The lease is no longer held. This is the last state, and reported once.
     case lost(LossReason)
 }
@@ -52,6 +53,14 @@ package enum LossReason: Hashable, Sendable {
     case hung
     /// The program dropped the lease without releasing it, and then closed its client.
     case dropped
+
+    /// True if the cluster may still have the claim.
+    package var isLocalExpiration: Bool {
+        switch self {
+        case .expiredLocally, .processPaused: true
+        default: false
+        }
+    }
 
     /// Converts the cluster's reason for the end of a claim, with its note.
     package init(_ reason: EndReason, _ note: EndNote? = nil) {

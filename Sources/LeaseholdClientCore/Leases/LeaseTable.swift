@@ -268,30 +268,29 @@ struct LeaseTable: Sendable {
     }
 
     /// Applies what a renewal reports about a held lease: extends the lease, or loses it.
-    /// - Parameter validUntil: Until when the status proves that the lease is held.
     mutating func apply(
-        _ status: ClaimStatus, to index: LeaseIndex, validUntil: MonotonicTime, sentAt: MonotonicTime,
+        _ status: ClaimStatus, to index: LeaseIndex, by rule: ValidityRule, sentAt: MonotonicTime,
         _ context: inout ClientContext
     ) {
         assert(leases[index].isManaged, "the core handles the status of a waiting claim")
         let isTransferring = leases[index].successor != nil
         switch status {
-        case .holding(let token, _):
+        case .holding(let token, let validFor):
             guard token == leases[index].grant?.token else { return lose(index, .claimUnknown, &context) }
             // After a transfer or an end has begun, such a status is out of date.
             if isTransferring { return }
-            if case .ending = leases[index].phase { return }
-            extend(index, until: validUntil)
+            if case .ending = leases[index].phase {
+                scheduleRenewal(index, sentAt: sentAt, &context.random)
+                break
+            }
+            extend(index, until: rule.deadline(sentAt: sentAt, validFor: validFor))
             leases[index].phase = .held
             leases[index].failures = 0
             scheduleRenewal(index, sentAt: sentAt, &context.random)
             context.effects.append(.leaseChanged(handle(index), .held(until: leases[index].expiresAt)))
-        case .ending(let end, _, let note):
+        case .ending(let end, let validFor, let note):
             if isTransferring { return }
-            extend(index, until: validUntil)
-            let reason = LossReason(end, note)
-            leases[index].phase = .ending(reason)
-            context.effects.append(.leaseChanged(handle(index), .ending(reason, until: leases[index].expiresAt)))
+            applyEnding(LossReason(end, note), after: validFor, to: index, by: rule, sentAt: sentAt, &context)
         case .waiting:
             // This is a late answer from before the grant. A held lease never returns to the queue.
             context.marks.hit(.staleQueuePositionIgnored)
@@ -302,6 +301,31 @@ struct LeaseTable: Sendable {
         case .unknown: return lose(index, .claimUnknown, &context)
         }
         updateDeadline(index, now: context.now)
+    }
+
+    /// Records that an administrator is ending a lease. Only the first such answer decides on its ``AddedTime``.
+    private mutating func applyEnding(
+        _ reason: LossReason, after remaining: Nanoseconds, to index: LeaseIndex, by rule: ValidityRule,
+        sentAt: MonotonicTime, _ context: inout ClientContext
+    ) {
+        let end = rule.deadline(sentAt: sentAt, validFor: remaining)
+        let wasEnding = if case .ending = leases[index].phase { true } else { leases[index].addedTime != nil }
+        if !wasEnding {
+            leases[index].addedTime = AddedTime(heldUntil: leases[index].expiresAt, end: end, now: context.now)
+        }
+        let addedTime = leases[index].addedTime
+        if let addedTime {
+            context.marks.hit(.renewedInAddedTime)
+            let renewedUntil = rule.deadline(sentAt: sentAt, validFor: leases[index].ttl)
+            extend(index, until: Swift.min(end, addedTime.end, renewedUntil))
+            leases[index].failures = 0
+            scheduleRenewal(index, sentAt: sentAt, &context.random)
+        } else {
+            extend(index, until: end)
+        }
+        leases[index].phase = .ending(reason)
+        let state = LeaseState.ending(reason, until: leases[index].expiresAt, addedTime: addedTime)
+        context.effects.append(.leaseChanged(handle(index), state))
     }
 
     /// Extends the validity of a lease. An older status never shortens it.

@@ -73,6 +73,8 @@ struct ManagedLease: Sendable {
     var waiter: Waiter?
     /// When the lease is lost unless a renewal is confirmed. For a waiting claim, this is an estimate.
     var expiresAt: MonotonicTime
+    /// Set if an administrator is ending the lease, and has given its holder time to finish.
+    var addedTime: AddedTime?
 
     var nextRenewalAt = MonotonicTime.never
     /// The lease is not renewed after this.
@@ -104,9 +106,11 @@ struct ManagedLease: Sendable {
 
     /// Whether the claim may still be renewed. A late turn does not renew a lease beyond its limit (trap 52).
     func isRenewable(now: MonotonicTime) -> Bool {
-        switch phase {
-        case .waiting, .held, .atRisk, .unconfirmed: nextRenewalAt < renewalLimit && now < renewalLimit
-        case .free, .ending, .transferring: false
+        let isWithinLimit = nextRenewalAt < renewalLimit && now < renewalLimit
+        return switch phase {
+        case .waiting, .held, .atRisk, .unconfirmed: isWithinLimit
+        case .ending: addedTime != nil && isWithinLimit
+        case .free, .transferring: false
         }
     }
 

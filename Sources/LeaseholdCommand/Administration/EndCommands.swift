@@ -12,7 +12,7 @@ extension Subcommand {
         name: "revoke",
         parameters: [.optional("NAME")],
         flags: [
-            .value("grace", "TIME", "the minimum time that the holder gets to finish (default 0s)"),
+            .value("grace", "TIME", "let the holder finish: keep the lease for at least this long (default 0s)"),
             .boolean("now", "free the lease immediately, although its holder may still be working"),
             .value("prefix", "PREFIX", "instead of NAME: select all holders under this prefix"),
             .value("identity", "IDENTITY", "instead of NAME: select all holders with this identity"),
@@ -22,6 +22,10 @@ extension Subcommand {
         details: """
             The lease expires at its deadline, or after --grace if that is later. The holder
             learns of the revocation at its next renewal, and can release the lease earlier.
+
+            Within the grace, a holder is asked to stop, and can still save its record. The
+            command of leasehold run gets SIGTERM, and SIGKILL at the end of the grace. A
+            library's work gets about the grace minus one TTL.
 
             Use --now only if the holder is certainly gone. Otherwise two holders can
             overlap, and only resources that check fencing tokens are protected. --now also

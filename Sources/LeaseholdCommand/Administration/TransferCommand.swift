@@ -11,11 +11,14 @@ extension Subcommand {
         flags: [
             .claim, .value("to", "CLAIM", "the claim ID of the new holder, which must be waiting for the lease"),
         ] + Flag.client,
-        summary: "Transfer a lease to a chosen client that waits for it.",
+        summary: "Transfer your own lease to a chosen client that waits for it.",
         details: """
-            Finish your work first, because the new holder gets the lease immediately, with
-            a new token. If the transfer is refused (transfer_refused), you still hold the
-            lease.
+            This command is for the holder itself, after its work has stopped, because the
+            new holder gets the lease immediately, with a new token. If the transfer is
+            refused (transfer_refused), you still hold the lease.
+
+            To move another program's lease, use revoke. After a transfer, that program would
+            work beside the new holder until its next renewal.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

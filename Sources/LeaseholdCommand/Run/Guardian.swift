@@ -156,7 +156,14 @@ struct Guardian: ~Copyable {
         if !command.exists { isGroupEmpty = true }
         let hasHiddenMember = !isGroupEmpty && !table.entries.contains { $0.group == command.id }
         if !table.isComplete || hasHiddenMember { return true }
-        return table.descendantsInSession(of: CurrentProcess.id).contains { $0.id != signalProbeID }
+        return table.descendantsInSession(of: CurrentProcess.id).contains { isAwaited($0) }
+    }
+
+    /// A `sleep` whose parent has exited does no work, and no step follows it. A script leaves such a process behind when
+    /// it kills its watchdog, `(sleep 3600; kill $$) &`.
+    private borrowing func isAwaited(_ process: ProcessTable.Entry) -> Bool {
+        let isOrphanedSleep = process.parent == CurrentProcess.id && process.readName() == "sleep"
+        return process.id != signalProbeID && !isOrphanedSleep
     }
 
     /// Without a subreaper, the processes that outlast the command do not become children of this process.
@@ -174,9 +181,10 @@ struct Guardian: ~Copyable {
         } else if let stoppedProcesses, !stoppedProcesses.isEmpty {
             let reason =
                 switch state.causeOfShortWait {
-                case .lease: ", because the lease was lost or revoked"
-                case .stop where state.cutoff == .limit: ", because one period of the job has passed"
-                case .stop where state.cutoff == .stop: ", because --max-hold was exceeded"
+                case .lease, .revocation: ", because the lease was lost or revoked"
+                case .stop where state.cutoff == .limit:
+                    plan.isJob ? ", because one period of the job has passed" : ", because the grace period was over"
+                case .stop where state.cutoff == .stop && plan.kind != .partition: ", because --max-hold was exceeded"
                 // The guardian cannot always tell a signal from --max-hold or a rebalance.
                 case .stop: ""
                 case .runner: ", because its leasehold run has exited"
@@ -192,11 +200,12 @@ struct Guardian: ~Copyable {
     }
 
     private borrowing func nameAwaitedProcesses() {
-        let names = describe(ProcessTable.ownTree().descendantsInSession(of: CurrentProcess.id))
+        let names = describe(
+            ProcessTable.ownTree().descendantsInSession(of: CurrentProcess.id).filter { isAwaited($0) })
         let list = names.isEmpty ? "the processes" : printable(names.joined(separator: ", "))
         Runner.warn(
             "waiting for \(list), which the command of \(lease) has left running; if such a process is not part of the "
-                + "work, let the command kill it")
+                + "work, add --kill-background")
     }
 
     /// Names the first few of some processes that have outlasted the command.

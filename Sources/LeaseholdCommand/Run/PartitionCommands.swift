@@ -32,6 +32,7 @@ struct PartitionCommands {
     private var unrelatedChildren: Set<Int32>
     /// For each partition whose command has ended, the guardian that waits for the release.
     private var idleGuardians: [Int: GuardianProcess] = [:]
+    private var isAskedToEnd = false
     private var killRounds = 0
     private var nextKillRound = MonotonicTime.zero
 
@@ -75,11 +76,17 @@ struct PartitionCommands {
         guard let index = commands.firstIndex(where: { $0.grant.handle == handle }),
             let message = commands[index].state.handleLeaseState(state, now: now)
         else { return }
-        if let guardian = commands[index].guardian {
-            guardian.channel.send(message.bytes)
-        } else if case .leaseEnds = message {
-            commands[index].state.cancelStart()
+        switch (commands[index].guardian, message) {
+        case (let guardian?, _): guardian.channel.send(message.bytes)
+        case (nil, .leaseEnds), (nil, .revoked): commands[index].state.cancelStart()
+        case (nil, _): break
         }
+    }
+
+    /// Records that a signal has asked the worker to end. A supervisor may have sent it to awaited processes too.
+    mutating func recordRequestToEnd() {
+        isAskedToEnd = true
+        for index in commands.indices { commands[index].state.recordRequestToEnd() }
     }
 
     /// Asks the command of a partition to stop, if it has not ended yet. Its lease is still renewed.
@@ -161,6 +168,8 @@ struct PartitionCommands {
             case .closed: return commands[index].state.handleGuardianExit()
             case .message(let bytes):
                 if let message = GuardianMessage(bytes) { commands[index].state.handleMessage(message) }
+                // Messages are read late, so a wait that is reported now may have begun before the signal.
+                if isAskedToEnd { commands[index].state.recordRequestToEnd() }
             }
         }
     }

@@ -133,6 +133,7 @@ struct PartitionRunner: ~Copyable {
             case .hangUp where !hadTerminal: commands.forward(signal)
             default:
                 terminationSignal = signal
+                commands.recordRequestToEnd()
                 worker.stop()
                 for request in finalWrites.keys { finalWrites[request]?.stop(now: SystemClocks.monotonic) }
             }
@@ -145,8 +146,16 @@ struct PartitionRunner: ~Copyable {
         defer { command.recordFile?.remove() }
         let lease = command.grant.lease
         switch command.state.outcome {
-        // The guardian of a partition awaits no processes, so it cuts no wait short.
-        case .leaseLostBeforeStart, .cutShort, nil: break
+        case .leaseLostBeforeStart, nil: break
+        case .cutShort(.lease): Self.warn(Runner.lost(lease, nil, command.state).message)
+        case .cutShort(let cutoff):
+            // A rebalance or a shutdown says nothing about the health of the partition.
+            if cutoff == .limit { worker.handleFailure(of: command.partition, now: SystemClocks.monotonic) }
+            Self.warn(
+                "the record file of \(lease.name) is not saved, because processes that its command had left running were "
+                    + "terminated; let the command wait for them, or add --kill-background if they are not part of the work"
+            )
+        case .revoked(_, let reason): Self.warn(Runner.lost(lease, reason, command.state).message)
         case .ended(.exited(0)): worker.handleSuccess(of: command.partition)
         case .ended where command.state.hasLostGuardian:
             worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)

@@ -28,6 +28,8 @@ extension Subcommand {
                 "partitions", "COUNT",
                 "preview: share partitions with other workers, and run one command per LEASE_PARTITION"),
             .value("max-hold", "TIME", "terminate the command after this time (default no limit)"),
+            .boolean(
+                "kill-background", "after the command, terminate its remaining processes instead of waiting for them"),
             .boolean("allow-hidden", "run even if some of the command's processes cannot be found or killed"),
             .lockDelay,
         ] + Flag.job + Flag.capacity + Flag.budget + Flag.client,

@@ -27,6 +27,8 @@ struct RunOptions {
     /// Whether the list of processes shows all descendants. Otherwise an empty list proves nothing.
     let seesDescendants: Bool
     private let allowsHidden: Bool
+    /// Whether all processes that outlast the command count as daemons.
+    private let killsBackground: Bool
     /// The list as it was given. A library in the command may need its HTTP ports and URLs.
     let endpoints: String
     let command: [[UInt8]]
@@ -60,13 +62,16 @@ struct RunOptions {
         try Self.checkChangeOfUser(arguments)
         seesDescendants = try Self.checkSupervision(arguments)
         allowsHidden = arguments.has("allow-hidden")
+        killsBackground = arguments.has("kill-background")
         acquire.wantsRecord = arguments.has("record")
     }
 
     /// How long to wait for the processes that a successful command has left in its session. The next run of a periodic
-    /// job must get its turn, and so must the next command of a partition.
+    /// job must get its turn, and so must the next command of a partition. There, the processes get no more time than
+    /// daemons, but the record is not saved if they have to be terminated.
     var maxWaitForProcesses: Wait {
-        guard partitionCount == nil else { return .none }
+        guard !killsBackground else { return .none }
+        guard partitionCount == nil else { return acquire.wantsRecord ? .upTo(stopGrace) : .none }
         guard let period = acquire.job?.terms.period, period != .zero else { return .forever }
         return .upTo(period)
     }

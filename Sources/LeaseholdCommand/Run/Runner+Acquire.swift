@@ -222,7 +222,7 @@ extension Runner {
             for case .leaseChanged(handle, let state) in session.loop.coreEvents.map(\.effect) {
                 switch state {
                 case .held, .atRisk: break
-                case .ending(let reason, _), .lost(let reason): throw .lost(name: name, reason)
+                case .ending(let reason, _, _), .lost(let reason): throw .lost(name: name, reason)
                 }
             }
             // The wait for a cancellation runs turns too, and drops their events.

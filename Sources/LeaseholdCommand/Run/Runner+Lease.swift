@@ -131,7 +131,7 @@ extension Runner {
             throw CommandError(
                 .maxHoldExceeded,
                 "the run of \(lease.name) has failed, because processes of its command were still running one period "
-                    + "after the command had exited; let the command wait for them, or kill them")
+                    + "after the command had exited; if they are not part of the work, add --kill-background")
         case .stopped, .cutShort(.stop):
             throw CommandError(
                 .maxHoldExceeded,
@@ -139,6 +139,7 @@ extension Runner {
                     + "\(formatDuration(plan.maxHold ?? .zero)) of --max-hold; find out why it took so long, or raise "
                     + "the limit")
         case .cutShort(.lease): throw Self.lost(lease, nil, run)
+        case .revoked(_, let reason): throw Self.lost(lease, reason, run)
         case .leaseLost(let reason): throw Self.lost(lease, reason, run)
         case .leaseLostBeforeStart(let reason): throw CommandError.lostBeforeStart(lease.name, reason)
         case .executionFailed(let code): throw plan.executionError(Errno(rawValue: code))

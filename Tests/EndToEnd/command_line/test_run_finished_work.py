@@ -18,7 +18,7 @@ from programs.worker import identity
 #: Ends when the file `finish` appears.
 WAIT = "until [ -e finish ]; do sleep 0.05; done"
 #: Changes the record, and leaves a process behind whose name is known.
-LEAVES_SLEEP = 'printf new > "$LEASE_RECORD"; sleep 600 & until grep -q sleep /proc/$!/comm; do :; done; echo $!'
+LEAVES_TAIL = 'printf new > "$LEASE_RECORD"; tail -f /dev/null & until grep -q tail /proc/$!/comm; do :; done; echo $!'
 JOB = ["--once-for", "a", "--record"]
 
 
@@ -69,15 +69,15 @@ def test_job_succeeds_only_after_its_slow_compressor(line, tmp_path, prefix):
 def test_job_fails_if_the_wait_is_cut_short(line, tmp_path, event, status):
     # A holder learns of a revocation from its next renewal.
     ttl = "6s" if event == "revocation" else "10m"
-    runner = start(line, tmp_path, *JOB, "--ttl", ttl, "--grace", "100ms", script=LEAVES_SLEEP)
-    sleep = int(runner.stdout.readline())
-    assert f"waiting for sleep ({sleep})" in runner.stderr.readline()
+    runner = start(line, tmp_path, *JOB, "--ttl", ttl, "--grace", "100ms", script=LEAVES_TAIL)
+    tail = int(runner.stdout.readline())
+    assert f"waiting for tail ({tail})" in runner.stderr.readline()
     (guardian,) = processes.children_of(runner.pid)
     if event == "stop":
         runner.terminate()
     elif event == "stop_of_all":
         # As systemd does. The runner is late, so the guardian sees only that the awaited process has ended.
-        for pid, number in (runner.pid, signal.SIGSTOP), (runner.pid, signal.SIGTERM), (sleep, signal.SIGTERM):
+        for pid, number in (runner.pid, signal.SIGSTOP), (runner.pid, signal.SIGTERM), (tail, signal.SIGTERM):
             os.kill(pid, number)
         wait_for(lambda: not processes.children_of(guardian), 30, "the end of all processes")
         runner.send_signal(signal.SIGCONT)
@@ -86,19 +86,19 @@ def test_job_fails_if_the_wait_is_cut_short(line, tmp_path, event, status):
     else:
         os.kill(guardian, signal.SIGKILL)
     assert runner.wait(30) == status
-    assert identity(sleep) is None
+    assert identity(tail) is None
     check_job_has_failed(line, tmp_path.name)
 
 
 def test_checkpoint_is_saved_if_the_command_exits_before_the_runner_has_read_their_common_signal(line, tmp_path):
-    script = """trap 'printf new > "$LEASE_RECORD"; exit 0' TERM; sleep 600 & echo $$; wait"""
+    script = """trap 'printf new > "$LEASE_RECORD"; exit 0' TERM; tail -f /dev/null & echo $$; wait"""
     runner = start(line, tmp_path, "--record", "--ttl", "10m", "--grace", "100ms", script=script)
     command = int(runner.stdout.readline())
     (guardian,) = processes.children_of(runner.pid)
     runner.send_signal(signal.SIGSTOP)
     for process in (runner.pid, guardian, command):
         os.kill(process, signal.SIGTERM)
-    assert "waiting for sleep" in runner.stderr.readline()
+    assert "waiting for tail" in runner.stderr.readline()
     runner.send_signal(signal.SIGCONT)
     assert runner.wait(30) == 0
     assert record_of(line, tmp_path.name) == "new"
@@ -106,7 +106,7 @@ def test_checkpoint_is_saved_if_the_command_exits_before_the_runner_has_read_the
 
 def test_nothing_is_awaited_after_ctrl_c(line, tmp_path):
     # The background processes of a script ignore Ctrl-C.
-    script = """trap 'printf new > "$LEASE_RECORD"; exit 0' INT; sleep 600 & echo started; wait"""
+    script = """trap 'printf new > "$LEASE_RECORD"; exit 0' INT; tail -f /dev/null & echo started; wait"""
     words = ["setsid", "--ctty", "env", "--default-signal", line.binary, "run", tmp_path.name, "--record", "--ttl", "10m"]
     keyboard, terminal = os.openpty()
     with open(keyboard, "wb", buffering=0) as keys, open(terminal, "rb") as source:
@@ -129,7 +129,7 @@ def test_work_in_the_session_of_su_is_awaited_but_no_daemon(line, tmp_path):
 
 
 def test_job_fails_if_max_hold_ends_the_wait(line, tmp_path):
-    runner = start(line, tmp_path, *JOB, "--max-hold", "2s", script=LEAVES_SLEEP)
+    runner = start(line, tmp_path, *JOB, "--max-hold", "2s", script=LEAVES_TAIL)
     assert runner.wait(30) == 124
     assert "because --max-hold was exceeded; the work is unfinished" in runner.stderr.read()
     check_job_has_failed(line, tmp_path.name)
@@ -137,13 +137,103 @@ def test_job_fails_if_max_hold_ends_the_wait(line, tmp_path):
 
 @pytest.mark.nightly
 def test_periodic_job_waits_for_one_period(line, tmp_path):
-    runner = start(line, tmp_path, "--once-per", "1m", "--record", script=LEAVES_SLEEP)
+    runner = start(line, tmp_path, "--once-per", "1m", "--record", script=LEAVES_TAIL)
     with pytest.raises(subprocess.TimeoutExpired):
         runner.wait(55)
     assert runner.wait(30) == 124
-    assert "one period" in runner.stderr.read()
+    assert "one period" in (error := runner.stderr.read()) and "--kill-background" in error.splitlines()[-1]
     assert record_of(line, tmp_path.name) is None
     assert not line.value(None, "get", tmp_path.name)["last_success"]
+
+
+def test_sleep_of_a_killed_watchdog_is_not_awaited_but_a_step_after_a_sleep_is(line, tmp_path):
+    watchdog = "(sleep 600; kill $$) & until pgrep -x -P $! sleep; do :; done; kill $!"
+    runner = start(line, tmp_path, *JOB, "--grace", "100ms", script=f"{watchdog}; (sleep 1; touch late) &")
+    sleep = int(runner.stdout.readline())
+    assert runner.wait(30) == 0
+    assert identity(sleep) is None and (tmp_path / "late").exists()
+    assert line.value(None, "get", tmp_path.name)["last_success"]
+
+
+def test_warning_names_the_flag_that_treats_an_idle_helper_as_a_daemon(line, tmp_path):
+    runner = start(line, tmp_path, "--grace", "100ms", script=LEAVES_TAIL.replace("printf new >", ":"))
+    assert "--kill-background" in runner.stderr.readline()
+    runner.terminate()
+    runner.wait(30)
+    runner = start(line, tmp_path, *JOB, "--grace", "100ms", "--kill-background", script=LEAVES_TAIL)
+    tail = int(runner.stdout.readline())
+    assert runner.wait(30) == 0
+    assert identity(tail) is None and record_of(line, tmp_path.name) == "new"
+    assert line.value(None, "get", tmp_path.name)["last_success"]
+
+
+PARTITION = ["--partitions", "1", "--record", "--grace", "100ms"]
+
+
+def test_batch_of_a_partition_fails_if_its_compressor_is_terminated(line, tmp_path):
+    runner = start(line, tmp_path, *PARTITION, script=LEAVES_TAIL)
+    assert "--kill-background" in next(text for text in runner.stderr if "is not saved" in text)
+    name = f"{tmp_path.name}/0"
+    tenures = wait_for(lambda: line.value(None, "history", name), 30, "the release")
+    assert "background processes" in tenures[-1]["failure_reason"]
+    runner.terminate()
+    assert runner.wait(30) == 0
+    assert record_of(line, name) is None
+
+
+@pytest.mark.parametrize("event", ["stop", "stop_of_all"])
+def test_batch_of_a_partition_is_not_saved_if_a_stop_ends_its_compressor(line, tmp_path, event):
+    runner = start(line, tmp_path, *PARTITION[:3], "--ttl", "10m", "--grace", "4m", script=LEAVES_TAIL)
+    tail = int(runner.stdout.readline())
+    (guardian,) = processes.children_of(runner.pid)
+    wait_for(lambda: list(processes.children_of(guardian)) == [tail], 30, "the exit of the command")
+    if event == "stop":
+        runner.terminate()
+    else:
+        for pid, number in (runner.pid, signal.SIGSTOP), (runner.pid, signal.SIGTERM), (tail, signal.SIGTERM):
+            os.kill(pid, number)
+        wait_for(lambda: not processes.children_of(guardian), 30, "the end of all processes")
+        runner.send_signal(signal.SIGCONT)
+    assert runner.wait(30) == 0
+    assert record_of(line, f"{tmp_path.name}/0") is None
+
+
+def test_checkpoint_of_a_partition_is_saved_after_a_signal_to_all_processes(line, tmp_path):
+    script = """trap 'printf new > "$LEASE_RECORD"; exit 0' TERM; tail -f /dev/null & echo $$; wait"""
+    runner = start(line, tmp_path, *PARTITION[:3], "--ttl", "10m", "--grace", "4m", script=script)
+    command = int(runner.stdout.readline())
+    (guardian,) = processes.children_of(runner.pid)
+    runner.send_signal(signal.SIGSTOP)
+    for process in (runner.pid, guardian, command):
+        os.kill(process, signal.SIGTERM)
+    wait_for(lambda: identity(command) is None, 30, "the exit of the command")
+    runner.send_signal(signal.SIGCONT)
+    assert runner.wait(30) == 0
+    assert record_of(line, f"{tmp_path.name}/0") == "new"
+
+
+@pytest.mark.parametrize(
+    ("flags", "script"), [(["--kill-background"], LEAVES_TAIL), ([], 'printf new > "$LEASE_RECORD"; setsid sleep 600 &')]
+)
+def test_batch_of_a_partition_is_saved_if_only_daemons_are_terminated(line, tmp_path, flags, script):
+    runner = start(line, tmp_path, *PARTITION, *flags, script=script)
+    wait_for(lambda: record_of(line, f"{tmp_path.name}/0") == "new", 30, "the record")
+    runner.terminate()
+    assert runner.wait(30) == 0
+
+
+def test_revoked_command_that_gets_no_sigterm_can_finish_and_save(line, tmp_path):
+    script = f'trap "touch terminated" TERM; echo started; {WAIT}; printf new > "$LEASE_RECORD"'
+    runner = start(line, tmp_path, *JOB, "--ttl", "2s", "--on-lost", "kill", script=script)
+    runner.stdout.readline()
+    line.value(None, "revoke", tmp_path.name, "--grace", "10m")
+    with pytest.raises(subprocess.TimeoutExpired):
+        runner.wait(2.5)
+    (tmp_path / "finish").touch()
+    assert runner.wait(30) == 79
+    lease = line.value(None, "get", tmp_path.name)
+    assert not lease["holders"] and not lease["last_success"]
+    assert record_of(line, tmp_path.name) == "new" and not (tmp_path / "terminated").exists()
 
 
 def test_daemon_is_stopped_after_the_wait_and_does_not_fail_a_job(line, tmp_path):
@@ -160,13 +250,13 @@ def test_daemon_is_stopped_after_the_wait_and_does_not_fail_a_job(line, tmp_path
 
 
 def test_nothing_is_awaited_after_a_failure(line, tmp_path):
-    runner = start(line, tmp_path, *JOB, "--grace", "100ms", script=f"{LEAVES_SLEEP}; exit 3")
+    runner = start(line, tmp_path, *JOB, "--grace", "100ms", script=f"{LEAVES_TAIL}; exit 3")
     assert runner.wait(30) == 3
     assert "terminated sleep" in runner.stderr.read()
 
 
 def test_nothing_is_awaited_for_a_partition(line, tmp_path):
-    runner = start(line, tmp_path, "--partitions", "1", "--record", "--grace", "100ms", script=LEAVES_SLEEP)
+    runner = start(line, tmp_path, "--partitions", "1", "--record", "--grace", "100ms", script=LEAVES_TAIL)
     wait_for(lambda: record_of(line, f"{tmp_path.name}/0") == "new", 30, "the record")
     runner.terminate()
     assert runner.wait(30) == 0

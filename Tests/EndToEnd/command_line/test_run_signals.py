@@ -77,7 +77,7 @@ def test_process_that_outlasts_its_script_may_finish(line, tmp_path, flags):
 
 
 def test_warning_names_what_has_ended_the_wait_for_remaining_processes(line, tmp_path):
-    words = ["run", tmp_path.name, "--ttl", "10m", "--grace", "4m", "--max-hold", "2s", "--", "sh", "-c", "sleep 600 &"]
+    words = ["run", tmp_path.name, "--ttl", "10m", "--grace", "4m", "--max-hold", "2s", "--", "sh", "-c", "tail -f /dev/null &"]
     assert "--max-hold" in line.run(*words)[2]
 
 

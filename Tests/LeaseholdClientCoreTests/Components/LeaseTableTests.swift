@@ -31,7 +31,7 @@ final class LeaseTableTests: XCTestCase {
     func testOlderStatusNeverShortensALease() throws {
         let index = try add(1)
         let (end, now) = (table[index].expiresAt, context.now)
-        table.apply(holding(1), to: index, validUntil: end - .seconds(5), sentAt: now, &context)
+        table.apply(holding(1), to: index, by: ValidityRule(), sentAt: now - .seconds(5), &context)
         XCTAssertTrue(table[index].isManaged)
         XCTAssertEqual(table[index].expiresAt, end)
         XCTAssertNil(table.brokenInvariant)
@@ -40,7 +40,7 @@ final class LeaseTableTests: XCTestCase {
     func testStatusWithAnotherTokenEndsTheLease() throws {
         let index = try add(1)
         let now = context.now
-        table.apply(holding(2), to: index, validUntil: now + .seconds(60), sentAt: now, &context)
+        table.apply(holding(2), to: index, by: ValidityRule(), sentAt: now, &context)
         guard case .leaseChanged(_, .lost(.claimUnknown)) = context.effects.last else {
             return XCTFail("\(context.effects)")
         }

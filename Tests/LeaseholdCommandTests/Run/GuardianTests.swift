@@ -141,7 +141,7 @@ final class GuardianTests: XCTestCase {
     }
 
     func testWaitForRemainingProcessesEndsAtItsLimit() throws {
-        let guardian = try Started("sleep 1000 & echo $! > far", maxWait: "1000000")
+        let guardian = try Started("tail -f /dev/null & echo $! > far", maxWait: "1000000")
         try guardian.started()
         XCTAssertEqual(guardian.end(), .awaitsProcesses(true))
         XCTAssertEqual(guardian.next(), .cutShort(.limit))

@@ -6,6 +6,8 @@ package enum RunnerMessage: Hashable, Sendable {
     case renewed(CommandDeadlines)
     /// The lease ends at that time and is not renewed again. A time in the past means now.
     case leaseEnds(by: MonotonicTime)
+    /// An administrator is ending the lease, and has given the command added time. Renewals still move the deadlines.
+    case revoked(CommandDeadlines)
     /// Forward this signal to the command.
     case signal(number: Int32)
     /// The runner was suspended by job control and runs again, so the guardian resumes the command too.
@@ -20,6 +22,7 @@ package enum RunnerMessage: Hashable, Sendable {
         switch self {
         case .renewed(let deadlines): encode(1, deadlines.terminateAt.rawValue, deadlines.killAt.rawValue)
         case .leaseEnds(let end): encode(2, end.rawValue)
+        case .revoked(let deadlines): encode(7, deadlines.terminateAt.rawValue, deadlines.killAt.rawValue)
         case .signal(let number): encode(3, UInt64(number))
         case .resume: encode(4)
         case .dismiss: encode(6)
@@ -30,13 +33,15 @@ package enum RunnerMessage: Hashable, Sendable {
     /// Decodes a message; nil if it is invalid.
     package init?(_ bytes: [UInt8]) {
         guard let (kind, first, second) = decode(bytes) else { return nil }
+        let deadlines = CommandDeadlines(terminateAt: MonotonicTime(first), killAt: MonotonicTime(second))
         switch kind {
-        case 1: self = .renewed(CommandDeadlines(terminateAt: MonotonicTime(first), killAt: MonotonicTime(second)))
+        case 1: self = .renewed(deadlines)
+        case 7: self = .revoked(deadlines)
         case 2: self = .leaseEnds(by: MonotonicTime(first))
         case 3: self = .signal(number: Int32(truncatingIfNeeded: first))
         case 4: self = .resume
         case 6: self = .dismiss
-        case 5: self = .stop(CommandDeadlines(terminateAt: MonotonicTime(first), killAt: MonotonicTime(second)))
+        case 5: self = .stop(deadlines)
         default: return nil
         }
     }

@@ -6,7 +6,7 @@ package import LeaseholdBase
 /// It receives events, and ``nextAction(now:)`` returns the next action until there is none. ``nextActionTime`` says
 /// when to ask again. An action applies to all processes of the command.
 ///
-///     running ──(deadline, stop, or end of the lease)────▶ terminating ──(grace is over)──▶ killing, repeatedly
+///     running ──(deadline, stop, revocation, or loss)────▶ terminating ──(grace is over)──▶ killing, repeatedly
 ///        └──────────────────────────(runner is gone)────────────────────────────────────────────▲
 ///
 /// A command that exits with 0 before any stop may not have finished its work: bash does not wait for `>(gzip > file)`,
@@ -36,6 +36,8 @@ package struct GuardianState: Sendable {
         case runner
         /// The time of a requested stop has come. The lease is still held.
         case stop
+        /// An administrator is ending the lease, and has given the command added time.
+        case revocation
     }
 
     /// What has cut the wait for the awaited processes short.
@@ -77,6 +79,10 @@ package struct GuardianState: Sendable {
     private var stop = CommandDeadlines.never
     /// Whether the runner has announced the end of the lease. Renewals no longer postpone the deadlines after that.
     private var isFinal = false
+    /// Whether a revocation has given the command added time.
+    private var isRevoked = false
+    /// Whether the command has exited by itself after such a revocation.
+    private var hasFinishedRevoked = false
     /// Whether a signal has asked the command to end.
     private var isInterrupted = false
     /// Whether the guardian itself was asked to end while the command ran. A supervisor signals all processes at once, so
@@ -112,7 +118,10 @@ package struct GuardianState: Sendable {
         switch message {
         case .renewed(let deadlines): leaseRenewed(deadlines)
         case .leaseEnds(let end): leaseEnds(by: end)
-        case .stop(let deadlines): requestStop(deadlines)
+        case .revoked(let deadlines):
+            leaseRenewed(deadlines)
+            isRevoked = true
+        case .stop(let deadlines): handleStop(deadlines)
         case .dismiss: isDismissed = true
         case .signal, .resume: break
         }
@@ -131,6 +140,14 @@ package struct GuardianState: Sendable {
         beginEndOfLease()
     }
 
+    private mutating func handleStop(_ stop: CommandDeadlines) {
+        requestStop(stop)
+        // A supervisor has signalled all processes of a partition's worker, so that stop has caused the command's exit.
+        if expectsInterruption { awaited = nil }
+        // A revocation has already sent TERM, but its added time must not delay a rebalance or a shutdown.
+        if cause == .revocation, case .terminated(let end) = phase { phase = .terminated(by: min(end, stop.killAt)) }
+    }
+
     /// Schedules a stop of the command while the lease is still renewed. The command always gets TERM first. Of several
     /// requests, the one with the earliest TERM applies.
     package mutating func requestStop(_ stop: CommandDeadlines) {
@@ -140,8 +157,12 @@ package struct GuardianState: Sendable {
     /// Records that the command's own process has ended. If the guardian then ``awaitsProcesses``, the caller must look
     /// for them before each further event. Otherwise the remaining processes get the grace period to finish.
     package mutating func commandExited(_ status: ExitStatus, now: MonotonicTime) {
-        let hasSucceededBeforeAnyStop = status == .exited(0) && cause == nil && !isInterrupted
-        if cause == nil { cause = .finished }
+        let isStoppedBySupervisor = expectsInterruption && now >= stop.terminateAt
+        let hasSucceededBeforeAnyStop = status == .exited(0) && cause == nil && !isInterrupted && !isStoppedBySupervisor
+        if cause == nil {
+            cause = .finished
+            hasFinishedRevoked = isRevoked
+        }
         switch maxWait {
         case .upTo(let limit) where hasSucceededBeforeAnyStop: awaited = (nameAt: now + grace, giveUpAt: now + limit)
         case .forever where hasSucceededBeforeAnyStop: awaited = (nameAt: now + grace, giveUpAt: .never)
@@ -205,12 +226,24 @@ package struct GuardianState: Sendable {
         phase = sendsTerminateFirst ? .terminateDue(by: end) : .terminated(by: end)
     }
 
+    /// Whether the processes must get TERM because of a revocation. Without TERM, they run on as if nothing had happened.
+    private var mustAnnounceRevocation: Bool { isRevoked && sendsTerminateFirst }
+
+    /// Sends TERM. KILL follows at the deadline that the renewals move, unless a requested stop is earlier.
+    private mutating func announceRevocation() {
+        guard cause == nil else { return beginEndOfLease() }
+        cause = .revocation
+        phase = .terminateDue(by: stop.killAt)
+    }
+
     /// The next action, or nil if none is due.
     package mutating func nextAction(now: MonotonicTime) -> Action? {
         switch phase {
         case .running:
             if now < nextActionTime { return nil }
-            if let awaited, now < endOfRunning {
+            if mustAnnounceRevocation {
+                announceRevocation()
+            } else if let awaited, now < endOfRunning {
                 guard now >= awaited.giveUpAt else {
                     self.awaited?.nameAt = .never
                     return .nameAwaited
@@ -249,12 +282,14 @@ package struct GuardianState: Sendable {
 
     /// The message for the runner, once all processes of a command with this status have ended.
     package func finalMessage(_ status: ExitStatus) -> GuardianMessage {
-        return cutoff.map(GuardianMessage.cutShort) ?? .ended(status, cause ?? .finished)
+        if let cutoff { return .cutShort(cutoff) }
+        return .ended(status, hasFinishedRevoked ? .revocation : cause ?? .finished)
     }
 
     /// When to ask for the next action if no event comes before.
     package var nextActionTime: MonotonicTime {
         switch phase {
+        case .running where mustAnnounceRevocation: .zero
         case .running: min(endOfRunning, awaited?.nameAt ?? .never, awaited?.giveUpAt ?? .never)
         case .terminateDue: .zero
         case .terminated(let end): min(end, deadlines.killAt)

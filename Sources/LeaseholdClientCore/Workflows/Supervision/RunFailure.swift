@@ -18,6 +18,8 @@ package enum RunFailure: Hashable, Sendable {
     case waitInterrupted
     /// That wait has lasted for one period of the job.
     case waitTimedOut
+    /// The command of a partition has exited with 0, but processes that went on with its work were ended.
+    case processesTerminated
     case maxHoldExceeded
     case revoked
     case leaseLost
@@ -47,10 +49,11 @@ package enum RunFailure: Hashable, Sendable {
         case .stopped(let status) where kind == .partition:
             if Self.obeysRequestToEnd(status) { return nil }
             self = .status(status)
+        case .cutShort(let cutoff) where kind == .partition && cutoff != .lease: self = .processesTerminated
         case .stopped, .cutShort(.stop): self = .maxHoldExceeded
         case .cutShort(.signal): self = .waitInterrupted
         case .cutShort(.limit): self = .waitTimedOut
-        case .leaseLost(.revoked): self = .revoked
+        case .revoked, .leaseLost(.revoked): self = .revoked
         case .leaseLost, .cutShort(.lease): self = .leaseLost
         case .leaseLostBeforeStart:
             guard kind == .job else { return nil }
@@ -92,6 +95,7 @@ package enum RunFailure: Hashable, Sendable {
         case .interrupted(let signal): "stopped: leasehold run received \(signalName(signal))"
         case .waitInterrupted: "stopped: a signal ended the wait for the command's processes"
         case .waitTimedOut: "stopped: the command's processes outlasted one period"
+        case .processesTerminated: "stopped: the command's background processes were terminated"
         case .maxHoldExceeded: "stopped: --max-hold was exceeded"
         case .revoked: "stopped: a lease was revoked"
         case .leaseLost: "stopped: a lease was lost"

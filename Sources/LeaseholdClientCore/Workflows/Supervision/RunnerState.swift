@@ -9,6 +9,8 @@ package struct RunnerState: Sendable {
         case ended(ExitStatus)
         /// The command ended with this status after a requested stop.
         case stopped(ExitStatus)
+        /// The command ended with this status after a revocation had given it added time.
+        case revoked(ExitStatus, LossReason)
         /// The command exited with 0, but the processes that went on with its work were ended. The lease is still held.
         case cutShort(GuardianState.Cutoff)
         /// The lease was lost, and the command was ended because of it.
@@ -20,7 +22,12 @@ package struct RunnerState: Sendable {
 
         /// Whether the runner saves the command's record, which it does only after exit status 0. After any other end,
         /// the record's file may be incomplete.
-        package var savesRecord: Bool { self == .ended(.exited(0)) || self == .stopped(.exited(0)) }
+        package var savesRecord: Bool {
+            switch self {
+            case .ended(let status), .stopped(let status), .revoked(let status, _): status == .exited(0)
+            case .cutShort, .leaseLost, .leaseLostBeforeStart, .executionFailed: false
+            }
+        }
     }
 
     /// Set once all processes of the command are gone.
@@ -42,6 +49,8 @@ package struct RunnerState: Sendable {
     /// For each lease, until when it is held.
     private var leaseEnds: [MonotonicTime]
     private var loss: (reason: LossReason, lease: Int)?
+    /// Whether a lease is ending without added time. Renewals no longer postpone the deadlines after that.
+    private var isFinal = false
     /// When the runner kills everything after a sudden loss.
     private var lossDeadline = MonotonicTime.never
     /// When the runner kills everything after a requested stop.
@@ -107,12 +116,18 @@ package struct RunnerState: Sendable {
         guard lossDeadline == .never else { return nil }
         switch state {
         case .held(let until):
-            guard loss == nil else { return nil }
+            guard !isFinal else { return nil }
             leaseEnds[lease] = until
             return .renewed(deadlines)
         // Renewals are retried. The guardian keeps the deadlines of the last success.
         case .atRisk: return nil
-        case .ending(let reason, let until):
+        case .ending(let reason, let until, .some):
+            guard !isFinal else { return nil }
+            leaseEnds[lease] = until
+            loss = loss ?? (reason, lease)
+            return .revoked(deadlines)
+        case .ending(let reason, let until, nil):
+            isFinal = true
             leaseEnds[lease] = until
             loss = loss ?? (reason, lease)
             return .leaseEnds(by: deadlines.killAt)
@@ -163,8 +178,11 @@ package struct RunnerState: Sendable {
         case .ended(let status, .finished): finish(isWaitInterrupted ? .cutShort(.signal) : .ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
         // Without a process ID, the command never started: the guardian always sends `started` before `ended`.
-        case .ended(_, .lease) where commandID == nil: finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))
-        case .ended(_, .lease), .ended(_, .runner): finish(.leaseLost(loss?.reason))
+        case .ended(_, .lease) where commandID == nil, .ended(_, .revocation) where commandID == nil:
+            finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))
+        case .ended(let status, .revocation) where lossDeadline == .never && !isWaitInterrupted:
+            finish(.revoked(status, loss?.reason ?? .expiredLocally))
+        case .ended(_, .lease), .ended(_, .runner), .ended(_, .revocation): finish(.leaseLost(loss?.reason))
         }
     }
 

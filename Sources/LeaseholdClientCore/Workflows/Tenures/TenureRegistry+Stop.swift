@@ -15,9 +15,10 @@ extension TenureRegistry {
         lateReleases = []
         unawaitedLeases = all.filter { !$0.isAwaited }.map { $0.lease }
         return all.filter { $0.isAwaited }.map { tenure in
-            let action = tenure.withValidity { validity, now in
-                if validity.stopRequestedAt == nil { validity.isStoppedByClose = true }
-                return validity.stop(now: now)
+            let action = tenure.withValidity { validity, now in validity.stopForClose(now: now) }
+            if action == .leaveToExpire {
+                core.limitRenewal(of: tenure.lease, until: now, now: now)
+                unawaitedLeases.append(tenure.lease)
             }
             updateWorkDeadline(of: tenure, &core, now: now)
             return (tenure, action)
@@ -71,10 +72,13 @@ extension TenureRegistry {
         return overdue
     }
 
-    /// Whether a stopping client still renews a lease for overdue work, or has yet to release such a lease.
-    package var hasOverdueWork: Bool {
+    /// Whether a closed client must keep running: for the lease of overdue work, or for a lease without a scope that the
+    /// program can still save under or release.
+    package var hasLeasesInUse: Bool {
         unawaitedLeases.contains { lease in
-            self[lease]?.withValidity { validity, _ in validity.overdue != nil && !validity.isHung } ?? false
+            self[lease]?.withValidity { validity, _ in
+                (validity.overdue != nil || validity.isLeftAtClose) && !validity.isHung && !validity.isDropped
+            } ?? false
         }
     }
 
@@ -91,6 +95,8 @@ extension TenureRegistry {
 extension ManagedTenure {
     /// Whether a stopping client waits for the release of this tenure.
     var isAwaited: Bool {
-        withValidity { validity, _ in !validity.isDropped && !validity.isHung && validity.overdue == nil }
+        withValidity { validity, _ in
+            !validity.isDropped && !validity.isLeftAtClose && !validity.isHung && validity.overdue == nil
+        }
     }
 }

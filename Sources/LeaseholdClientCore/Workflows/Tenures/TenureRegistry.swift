@@ -47,7 +47,7 @@ package enum AcquireOutcome: Sendable {
 /// ``handleChange(of:to:_:now:)``. Each tenure is released once. If the release fails, the waiting caller gets the
 /// failure. If no caller waits, the failure is added to ``failures``. To end the client, the driver calls
 /// ``stop(_:now:)``, then ``sendQueuedReleases(_:now:)`` in each turn until ``isDone(_:)`` or its time limit, and then
-/// ``close(_:now:)``. It keeps the core running while ``hasOverdueWork``, and finally calls ``shutDown()``.
+/// ``close(_:now:)``. It keeps the core running while ``hasLeasesInUse``, and finally calls ``shutDown()``.
 package struct TenureRegistry<Tenure: ManagedTenure> {
     struct Release {
         var request: RequestHandle
@@ -73,8 +73,8 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
     var queuedReleases: [Tenure] = []
     /// The release requests for leases that were already lost. No caller waits for them.
     var lateReleases: [RequestHandle] = []
-    /// Leases that were dropped, or whose work hangs or is overdue. A stopping client neither releases them nor waits
-    /// for them.
+    /// Leases that have no scope or were dropped, or whose work hangs or is overdue. A stopping client neither releases
+    /// them nor waits for them.
     var unawaitedLeases: [LeaseHandle] = []
     /// When the driver has to call ``takeOverruns(_:now:)``.
     package private(set) var nextWorkDeadline = MonotonicTime.never
@@ -131,7 +131,8 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         for case .some(let tenure) in tenures {
             let wasAwaited = tenure.isAwaited
             let (overrun, deadline) = tenure.withValidity { ($0.detectOverrun(now: $1), $0.workDeadline) }
-            if deadline > now { nextWorkDeadline = Swift.min(nextWorkDeadline, deadline) }
+            // A second deadline may have passed too. The next turn handles it.
+            if deadline > now || overrun != nil { nextWorkDeadline = Swift.min(nextWorkDeadline, deadline) }
             guard let overrun else { continue }
             overruns.append((tenure, overrun))
             if overrun == .hung { core.limitRenewal(of: tenure.lease, until: now, now: now) }
@@ -169,7 +170,7 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         switch transition {
         // Schedule the deadline of the work again. Overruns are not detected during a transfer, so the deadline may
         // have passed during a transfer that has now failed.
-        case .renewed:
+        case .renewed, .endingLater:
             nextWorkDeadline = Swift.min(nextWorkDeadline, tenure.withValidity { validity, _ in validity.workDeadline })
         case .atRisk, .ending: break
         case .expired: core.limitRenewal(of: lease, until: now, now: now)

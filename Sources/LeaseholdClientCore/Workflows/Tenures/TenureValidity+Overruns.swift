@@ -23,6 +23,15 @@ package struct OverdueWork: Hashable, Sendable {
     }
 }
 
+/// The deadlines of work during the added time of a revocation. The work can use its lease beyond both.
+struct PostponedLoss: Hashable, Sendable {
+    /// The end of the work's own grace. Nil once the work has been interrupted.
+    var interruptAt: MonotonicTime?
+    let lossAt: MonotonicTime
+
+    fileprivate var nextDeadline: MonotonicTime { min(interruptAt ?? .never, lossAt) }
+}
+
 /// The deadlines of work, and what happens when it misses them.
 extension TenureValidity {
     /// How long work may take to return after it was interrupted at the end of its grace. Work that takes longer is
@@ -39,11 +48,20 @@ extension TenureValidity {
         case stillOverdue
         /// The progress timeout has ended. The lease is lost.
         case hung
+        /// The work has used up its grace after a revocation. The driver cancels it, but begins no orderly stop.
+        case revocationGraceEnded
+        /// The added time of a revocation has ended. The driver acts as for a revocation without added time.
+        case addedTimeEnded
     }
 
     /// The time of the next overrun, unless the work returns or makes progress first.
     var workDeadline: MonotonicTime {
         guard !hasWorkReturned, !isHung, endReason == nil else { return .never }
+        return min(ownDeadline, postponedLoss?.nextDeadline ?? .never)
+    }
+
+    /// The next deadline that follows from the work's own limits.
+    private var ownDeadline: MonotonicTime {
         if let overdue { return min(overdue.nextReminder, progressDeadline) }
         // Interrupted work gets its whole allowance. The progress timeout still ends the renewals: see `renewalLimit`.
         if let interruptedAt { return interruptedAt + Self.returnAllowance }
@@ -55,6 +73,11 @@ extension TenureValidity {
     /// Returns an overrun if the lease is held and its work has missed a deadline. Each overrun is returned once.
     mutating func detectOverrun(now: MonotonicTime) -> Overrun? {
         guard now >= workDeadline, case .held = status(now: now) else { return nil }
+        if let postponedLoss, now >= postponedLoss.nextDeadline {
+            let isLost = now >= postponedLoss.lossAt
+            self.postponedLoss = isLost ? nil : PostponedLoss(interruptAt: nil, lossAt: postponedLoss.lossAt)
+            return isLost ? .addedTimeEnded : .revocationGraceEnded
+        }
         if now >= progressDeadline {
             isHung = true
             return .hung
@@ -71,6 +94,17 @@ extension TenureValidity {
         }
         overdue = OverdueWork(.hung, now: now)
         return .overdue
+    }
+
+    /// Allows one save after the grace has ended or the work has become overdue, so that the next holder need not repeat
+    /// a long step. It is no progress, and later saves fail, so that a loop which only saves still ends.
+    /// - Returns: Whether the work may save although it can no longer use the lease.
+    package mutating func beginLateSave(now: MonotonicTime) -> Bool {
+        let isLate = interruptedAt != nil || overdue != nil
+        let isKeptForWork = !hasWorkReturned && resignation == nil && now < progressDeadline
+        guard isLate, isKeptForWork, !hasBegunLateSave, case .held = status(now: now) else { return false }
+        hasBegunLateSave = true
+        return true
     }
 
     /// Makes running work overdue because its client closes now. Returns false if no work runs under a held lease, or

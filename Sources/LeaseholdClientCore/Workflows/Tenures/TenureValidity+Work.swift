@@ -32,18 +32,29 @@ extension TenureValidity {
         case awaitWork
         /// Do nothing. The caller that runs the work releases the lease.
         case leaveToOwner
-        /// Release the lease now.
+        /// Warn that the lease expires unless the program releases it. Its work is unknown, and may still run (trap 60).
+        case leaveToExpire
+        /// Release the lease now. The program has given it up.
         case release
     }
 
     /// Asks the work to stop, and starts its grace. Work that begins later is cancelled at once.
     package mutating func stop(now: MonotonicTime) -> StopAction {
         stopRequestedAt = stopRequestedAt ?? now
+        if isLeftAtClose { return .leaveToExpire }
         guard isWorking else { return isScoped ? .leaveToOwner : .release }
-        // Start the work's own grace, unless an administrator is ending the lease. In that case, the administrator has
-        // already chosen how much time the work gets.
-        if let grace, pendingEndReason == nil { graceEnd = min(graceEnd, now + grace) }
+        // Start the work's own grace, unless a revocation has been signalled as a loss. In that case, the administrator
+        // has already chosen how much time the work gets.
+        if let grace, pendingEndReason == nil || postponedLoss != nil { graceEnd = min(graceEnd, now + grace) }
         return finishesInGrace ? .awaitWork : .cancelWork
+    }
+
+    /// Like ``stop(now:)``, because the client closes.
+    mutating func stopForClose(now: MonotonicTime) -> StopAction {
+        if stopRequestedAt == nil { isStoppedByClose = true }
+        let isGivenUp = resignation != nil || endReason != nil
+        isLeftAtClose = !isScoped && !isGivenUp
+        return stop(now: now)
     }
 
     /// Makes the lease unusable for the work, before the holder releases or transfers it. Returns false if the lease is
@@ -71,13 +82,15 @@ extension TenureValidity {
     /// Whether the work should stop: it was asked to finish, or its lease is ending or has ended.
     package mutating func isStopping(now: MonotonicTime) -> Bool {
         guard case .held = statusForWork(now: now) else { return true }
-        return isStopRequested || pendingEndReason != nil
+        return isStopRequested || pendingEndReason != nil || isOtherLeaseEnding
     }
 
     /// Whether running work is cancelled, or is about to be. That happens if the work was asked to stop and gets no
-    /// grace, or if an administrator is ending the lease.
+    /// grace, or if an administrator is ending the lease and the work has no grace left.
     package var isWorkCancelled: Bool {
         let isStoppedWithoutGrace = isStopRequested && !finishesInGrace
-        return isWorking && (isStoppedWithoutGrace || pendingEndReason != nil)
+        let hasGraceLeft = finishesInGrace && postponedLoss?.interruptAt != nil
+        let isRevokedWithoutGrace = pendingEndReason != nil && !hasGraceLeft
+        return isWorking && (isStoppedWithoutGrace || isRevokedWithoutGrace)
     }
 }

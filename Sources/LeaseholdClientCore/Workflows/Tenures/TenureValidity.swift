@@ -19,8 +19,12 @@ package struct TenureValidity: Hashable, Sendable {
     /// Why the tenure ended, after the client has reported it.
     package private(set) var endReason: LossReason?
     /// Why an administrator is ending the lease, or nil if no administrator is. The lease stays held until
-    /// ``heldUntil``, but its work is cancelled.
+    /// ``heldUntil``, but its work is cancelled, at once or as ``postponedLoss`` says.
     package internal(set) var pendingEndReason: LossReason?
+    /// Set during the added time of a revocation.
+    var postponedLoss: PostponedLoss?
+    /// Whether an administrator is ending another lease of the same work.
+    package var isOtherLeaseEnding = false
     /// Whether the client released or transferred the lease itself. Such an end is not reported to the work as a loss.
     package private(set) var isReleased = false
     /// How often the work must check the lease for it to be renewed; nil if it need not.
@@ -39,6 +43,8 @@ package struct TenureValidity: Hashable, Sendable {
     var isStoppedByClose = false
     /// Whether the program has no reference to the lease any more, and did not release it.
     package var isDropped = false
+    /// Whether the client has closed while the program held the lease without a scope. It is no longer renewed.
+    package internal(set) var isLeftAtClose = false
     /// Whether an orderly stop leaves the work uninterrupted until its grace ends.
     package var finishesInGrace = false
     /// When the work was first asked to stop. New work is then cancelled at once.
@@ -51,6 +57,8 @@ package struct TenureValidity: Hashable, Sendable {
     /// Set if the work has not returned in time after a stop.
     package internal(set) var overdue: OverdueWork?
     var hasWorkReturned = false
+    /// Whether the work has begun the one save that it gets after its grace.
+    var hasBegunLateSave = false
     var graceEnd = MonotonicTime.never
     /// When the work was interrupted because its grace had ended. From then on, it cannot use the lease.
     package internal(set) var interruptedAt: MonotonicTime?
@@ -82,7 +90,7 @@ package struct TenureValidity: Hashable, Sendable {
         if let successor { return .ended(.transferred(to: successor)) }
         if !wasSeenExpired, now < heldUntil { return .held(until: heldUntil) }
         wasSeenExpired = true
-        return .ended(.expiredLocally)
+        return .ended(pendingEndReason ?? (isLeftAtClose ? .shutDown : .expiredLocally))
     }
 
     /// Records that the work has checked the lease, which counts as progress if the work may still use the lease.
@@ -97,9 +105,9 @@ package struct TenureValidity: Hashable, Sendable {
         return (status, true)
     }
 
-    /// Until when the lease may be renewed. Nil if there is no limit, or if the tenure has ended.
+    /// Until when the lease may be renewed. Nil if there is no limit, or if the renewals have ended.
     package var renewalLimit: MonotonicTime? {
-        wasSeenExpired || isHung || endReason != nil ? nil : checkDeadline
+        wasSeenExpired || isHung || isLeftAtClose || endReason != nil ? nil : checkDeadline
     }
 
     /// When renewals stop unless the work checks the lease again. An eighth is added to the progress timeout, because
@@ -147,11 +155,12 @@ package struct TenureValidity: Hashable, Sendable {
         return finish(pendingEndReason ?? .released, isReleased: true)
     }
 
-    /// Returns `hung` if that is why the client stopped renewing the lease, and `dropped` if that is why it did not
-    /// release the lease at its end. Otherwise returns the given reason.
+    /// Returns `hung` or `shutDown` if that is why the client stopped renewing the lease, and `dropped` if that is why
+    /// it did not release the lease at its end. Otherwise returns the given reason.
     package func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
         if isHung { return .hung }
         if isDropped, reason == .shutDown { return .dropped }
+        if isLeftAtClose, reason.isLocalExpiration || reason == .expired { return .shutDown }
         guard reason == .expiredLocally || reason == .expired else { return reason }
         guard let checkDeadline, now >= checkDeadline else { return reason }
         return .hung

@@ -51,9 +51,9 @@ def lease_names(lab, count):
     return [f"{lab.name}/{number:03}" for number in range(count)]
 
 
-def acquire_all(driver, names):
-    for name in names:
-        driver.send("acquire", name=name, ttl_ms=600_000).result()
+def hold_all(driver, names):
+    for call in [driver.hold(name, ttl=600, steps=False) for name in names]:
+        call.started()
 
 
 def check_released(lab, names):
@@ -64,7 +64,7 @@ def check_released(lab, names):
 def test_rule12_close_goes_on_while_releases_end_claims(lab):
     driver, proxy = lab.start_behind_proxy()
     names = lease_names(lab, 16)
-    acquire_all(driver, names)
+    hold_all(driver, names)
     turnstile = Turnstile(proxy, names)
     close = driver.send("close")
     turnstile.admit_all(lambda: close.done)
@@ -75,7 +75,7 @@ def test_rule12_close_goes_on_while_releases_end_claims(lab):
 def test_rule12_close_outlasts_the_timeout_of_a_request(lab):
     driver, proxy = lab.start_behind_proxy(timeout=1)
     names = lease_names(lab, 25)
-    acquire_all(driver, names)
+    hold_all(driver, names)
     turnstile = Turnstile(proxy, names)
     close = driver.send("close")
     turnstile.admit_all(lambda: close.done)
@@ -111,7 +111,7 @@ def test_rule12_close_goes_on_while_cancels_end_claims(lab):
 def test_rule12_close_ends_when_the_releases_stall(lab):
     driver, proxy = lab.start_behind_proxy()
     names = lease_names(lab, 25)
-    acquire_all(driver, names)
+    hold_all(driver, names)
     turnstile = Turnstile(proxy, names)
     close = driver.send("close")
     assert turnstile.admit(15, lambda: close.done) == 15, "the client has given up while its releases succeeded"
@@ -123,7 +123,7 @@ def test_rule12_close_ends_when_the_releases_stall(lab):
 def test_rule12_refused_releases_do_not_extend_close(lab):
     driver, proxy = lab.start_behind_proxy()
     names = lease_names(lab, 50)
-    acquire_all(driver, names)
+    hold_all(driver, names)
     lab.line.value(None, "revoke", "--prefix", f"{lab.name}/", "--now", "--force")
     turnstile = Turnstile(proxy, names)
     close = driver.send("close")

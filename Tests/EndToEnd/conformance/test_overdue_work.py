@@ -3,6 +3,7 @@
 import os
 import re
 import sys
+import threading
 import time
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from harness import libraries, processes
 from harness.conformance import Lab
 from harness.driver import HANG_MS, TIMEOUT, Call, Driver, Tenure
+from harness.fault_proxy import Fault
 from harness.paths import PYTHON_CLIENT
 from harness.timing import wait_for
 
@@ -81,13 +83,14 @@ def test_rule29_lease_is_renewed_after_close_until_the_work_returns(lab: Lab, op
     close = driver.send("close")
     close.result()
     assert close.duration > 1.15 and not call.started().stopped_at, f"close has waited for {close.duration:.1f} s"
-    assert call.send("save", content="overdue").error("lost")["reason"] == "hung"
+    call.send("save", content="overdue").result()
+    assert call.send("save", content="second").error("lost")["reason"] == "hung"
     check_kept_until_return(lab, call.started(), name)
     call.ended()
     if op in ("hold", "job"):
         assert call.error("lost")["reason"] == "hung"
     assert [event["reason"] for event in call.handled_losses] == ["hung"], "the function was not called once"
-    assert lab.record() is None, "overdue work has saved its record"
+    assert lab.record() == "overdue", "overdue work has not saved exactly once"
     if op == "job":
         lab.start().send("job", name=lab.name, once_for="once").started()
 
@@ -190,6 +193,7 @@ def test_rule29_check_and_save_that_fail_are_no_progress(lab: Lab) -> None:
     driver = lab.start()
     call, _ = start_work(lab, driver, cleanup_ms=HANG_MS, progress_timeout_ms=3000)
     driver.send("close").result()
+    call.send("save", content="first").result()
     wait_for(has_expired, 12, "the expiration in spite of failing checks", interval=0.1)
 
 
@@ -274,3 +278,27 @@ def test_rule29_renewals_of_overdue_work_keep_no_process_alive(lab: Lab) -> None
     assert lab.lease()["holders"], "the lease was not renewed while the process lived"
     lab.wait_for_claims(0)
     assert lab.end_reasons() == ["expired"], "the lease of running work was released"
+
+
+@pytest.mark.not_for("swift", reason="during a shutdown, its saves wait for only a second")
+def test_rule27_save_after_the_grace_outlasts_the_second_in_which_the_work_becomes_overdue(lab: Lab) -> None:
+    driver, proxy = lab.start_behind_proxy(timeout=TIMEOUT)
+    call, _ = start_work(lab, driver, ttl_ms=60_000, cleanup_ms=HANG_MS)
+    driver.send("close")
+    call.started().wait_for_interruption()
+    arrival = threading.Event()
+    proxy.rule = lambda request: Fault(delay=arrival)
+    save = call.send("save", content="late")
+    driver.wait_for_warning("overdue")
+    arrival.set()
+    save.result()
+    assert lab.record() == "late"
+
+
+def test_rule27_overdue_work_cannot_save_after_its_renewals_have_ended(lab: Lab) -> None:
+    driver = lab.start()
+    call, _ = start_work(lab, driver, ttl_ms=60_000, cleanup_ms=HANG_MS, progress_timeout_ms=2000)
+    driver.send("close").result()
+    wait_for(lambda: other_warnings(driver, "hung"), TIMEOUT, "the hang")
+    call.send("save", content="hung").error("lost")
+    assert lab.record() is None, "work that hangs has saved its record"

@@ -97,7 +97,6 @@ def test_rule32_transfer_during_a_pause_keeps_the_lease(lab):
     assert [holder["token"] for holder in lab.lease()["holders"]] == [token]
 
 
-@pytest.mark.not_for("swift", reason="its lease is unusable from the call of a transfer on")
 def test_rule32_work_continues_after_a_transfer_that_a_pause_has_refused(lab):
     call = lab.start().hold(lab.name, ttl=3)
     tenure = call.started()

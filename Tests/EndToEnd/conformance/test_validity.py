@@ -110,10 +110,9 @@ def test_rule03_late_renewal_does_not_revive_a_lease(lab):
     call.error("lost")
 
 
-@pytest.mark.parametrize("command", ["revoke", "revoke --grace 20s"], ids=["revoke", "grace"])
-def test_rule03_holder_learns_why_an_administrator_has_ended_its_lease(lab, command):
+def test_rule03_holder_learns_why_an_administrator_has_ended_its_lease(lab):
     call = lab.start().hold(lab.name, ttl=6, steps=False)
     tenure = call.started()
-    lab.line.value(None, *command.split(), lab.name)
+    lab.line.value(None, "revoke", lab.name)
     assert tenure.wait_for_interruption(TIMEOUT)["reason"] == "revoked"
     assert call.error("lost")["reason"] == "revoked"

@@ -39,7 +39,7 @@ def test_rule32_lease_without_a_block_is_renewed_until_the_client_closes(lab):
     lost.check_unusable()
     driver.terminate()
     lab.wait_for_claims(0)
-    assert lab.end_reasons() == ["released"]
+    assert lab.end_reasons() == ["expired"], "close has released a lease whose work may still run"
 
 
 def wait_for_values(observer, values):

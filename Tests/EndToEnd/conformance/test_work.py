@@ -188,7 +188,7 @@ def test_rule29_work_that_returns_at_the_end_of_its_grace_has_not_hung(lab):
     assert tenure.interruption["reason"] == "hung", "the end of the grace has not interrupted the work"
     assert not driver.messages and not call.handled_losses, f"the work counts as hung: {driver.messages}"
     call.result()
-    assert (lab.record(), lab.end_reasons()) == (None, ["released"])
+    assert (lab.record(), lab.end_reasons()) == ("late", ["released"])
 
 
 def test_rule29_work_hangs_a_second_after_the_end_of_its_grace(lab):

@@ -24,6 +24,16 @@ def test_rule04_lease_is_renewed_at_a_third_of_its_ttl(lab):
     assert not driver.messages, "warnings without a fault"
 
 
+def test_rule04_lease_is_renewed_while_its_work_blocks(lab):
+    driver = lab.start()
+    call = driver.hold(lab.name, ttl=3)
+    tenure = call.started()
+    call.send("block", ms=5000)
+    tenure.check_held(6)
+    call.finish()
+    assert not driver.messages, "warnings without a fault"
+
+
 def test_rule04_many_leases_share_their_renewals(lab):
     driver, proxy = lab.start_behind_proxy()
     # With such names, 60,000 bytes are fewer than 1,000 claims.

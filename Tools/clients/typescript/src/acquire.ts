@@ -4,7 +4,7 @@ import { randomID } from "./instance.js";
 import type { QueueEntry } from "./local-queues.js";
 import { backoff, codeOf, endReason, endsStandby, isOutage, silenceFor } from "./policy.js";
 import { pausedError, peek } from "./reads.js";
-import { RENEWAL_TIMEOUT_MS } from "./renewer.js";
+import { RENEWAL_TIMEOUT_MS } from "./renewal.js";
 import type { Session, StandbyLog } from "./session.js";
 import { pause, waitFor } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";

@@ -28,6 +28,7 @@ import {
 } from "./settings.js";
 import { ChildController, Completion, doNothing, waitFor } from "./signals.js";
 import { checkTestServers } from "./test-servers.js";
+import { ThreadLink } from "./thread/link.js";
 import type {
   AcquiredLease,
   AcquireOptions,
@@ -81,9 +82,12 @@ export class ClusterClient {
   constructor(options: ClientOptions = {}, environment: Record<string, string | undefined> = process.env) {
     checkOptions(options, ["endpoints", "tls", "credentialFile", "requestTimeoutMs", "holder", "onWarning"]);
     const settings = resolveSettings(options, environment);
-    const identity = new Identity((context, error) => this.#session.warn("request_failed", "", context, error));
+    const timeoutMs = checkNumber("requestTimeoutMs", options.requestTimeoutMs ?? 10_000, 1, DAY_MS);
+    const warn = (context: string, error: unknown) => this.#session.warn("request_failed", "", context, error);
+    const identity = new Identity(warn);
     this.#session = new Session(new SystemClock(), createEndpoints(settings, identity), {
-      timeoutMs: checkNumber("requestTimeoutMs", options.requestTimeoutMs ?? 10_000, 1, DAY_MS),
+      timeoutMs,
+      thread: new ThreadLink(settings, timeoutMs, identity, warn),
       holder: options.holder ?? `${hostname()}:${process.pid}`,
       onWarning: options.onWarning ?? logWarning,
     });

@@ -1,3 +1,4 @@
+import { AtomicNumber } from "./atomic-number.js";
 import { Heap } from "./heap.js";
 import { clearTimeout, inOwnContext, monotonicNow, setTimeout, wallNow } from "./real-time.js";
 
@@ -16,28 +17,45 @@ const RESOLUTION_MS = 3;
 /** Timers of Node.js do not count suspension, and overflow after 25 days. So the clock is read at least this often. */
 const MAX_SLEEP_MS = 250;
 
+/** Returns the memory of a new clock. Some sandboxes have no shared memory, and then no thread starts either. */
+export function createClockState(): ArrayBufferLike {
+  const state = new (globalThis.SharedArrayBuffer ?? ArrayBuffer)(16);
+  new AtomicNumber(state, 1).set(-Infinity);
+  return state;
+}
+
+/** The state of the clock that all clients share with the renewal thread. */
+export const PROCESS_CLOCK = createClockState();
+
 /**
- * Returns a clock that includes suspension (rule 2).
+ * Returns a clock that includes suspension (rule 2). Threads that pass the same state read the same time.
  *
- * The monotonic clock stands still while the machine sleeps, and the wall clock can be set back. So this clock is the
- * monotonic one, plus every step by which the wall clock has got ahead of it.
+ * The monotonic clock stands still while the machine sleeps, and the wall clock can be set back. So the state has an
+ * offset for each of them, and the offset of the clock that falls behind grows. Two threads that notice the same step
+ * compute the same offset, so the step counts once.
  */
-export function includingSuspension(monotonic: () => number, wall: () => number): () => number {
-  let knownOffset: number | undefined;
-  let skipped = 0;
-  return () => {
+export function includingSuspension(monotonic: () => number, wall: () => number, state = createClockState()) {
+  const sharedMonotonicOffset = new AtomicNumber(state, 0);
+  const sharedWallOffset = new AtomicNumber(state, 1);
+  return (): number => {
     for (let tries = 1; ; tries++) {
+      // The offsets come first, because they must not include a step that the readings lack.
+      const monotonicOffset = sharedMonotonicOffset.get();
+      const wallOffset = sharedWallOffset.get();
       const before = monotonic();
-      const offset = wall() - before;
+      const difference = wall() - before;
       const after = monotonic();
       // A pause of the process between the readings would look like a step.
       if (after - before > 1 && tries < 5) continue;
-      knownOffset ??= offset;
-      if (Math.abs(offset - knownOffset) > RESOLUTION_MS) {
-        skipped += Math.max(0, offset - knownOffset);
-        knownOffset = offset;
+      const wallLeadMs = difference + wallOffset - monotonicOffset;
+      if (wallLeadMs > RESOLUTION_MS) {
+        sharedMonotonicOffset.update((current) => Math.max(current, difference + wallOffset));
+        return after + difference + wallOffset;
       }
-      return after + skipped;
+      if (wallLeadMs < -RESOLUTION_MS) {
+        sharedWallOffset.update((current) => Math.max(current, monotonicOffset - difference));
+      }
+      return after + monotonicOffset;
     }
   };
 }
@@ -50,7 +68,7 @@ export class SystemClock implements Clock {
   #timeout: NodeJS.Timeout | undefined;
   #wakesAt = Infinity;
 
-  constructor(now = includingSuspension(monotonicNow, wallNow)) {
+  constructor(now = includingSuspension(monotonicNow, wallNow, PROCESS_CLOCK)) {
     this.now = now;
   }
 

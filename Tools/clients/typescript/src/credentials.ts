@@ -67,11 +67,27 @@ function readCredential(path: string): string {
 }
 
 /** The content of a folder from `leasehold cert`. */
-interface Certificates {
+interface CertificateFiles {
   readonly ca: string;
   readonly cert: string | undefined;
   readonly key: string | undefined;
+}
+
+interface Certificates {
+  readonly files: CertificateFiles;
   readonly context: SecureContext;
+}
+
+/** The content of a client's files. It can be sent to another thread. */
+export interface IdentityFiles {
+  readonly credential: string | undefined;
+  readonly certificates: CertificateFiles | undefined;
+}
+
+function withContext(files: CertificateFiles): Certificates {
+  // `ca.crt` can have only an intermediate authority. To add its root would widen the trust.
+  const options = { ...files, allowPartialTrustChain: true };
+  return { files, context: createSecureContext(options) };
 }
 
 function parseKey(key: string): KeyObject {
@@ -87,18 +103,16 @@ function readCertificates(folder: string, last: Certificates | undefined): Certi
   const file = (name: string) => join(folder, name);
   const ca = readPEM(file("ca.crt"), "certificate");
   // A certificate that has disappeared is being replaced. Without it, the nodes would refuse the client.
-  const hasCertificate = last?.cert !== undefined || existsSync(file("tls.crt"));
+  const hasCertificate = last?.files.cert !== undefined || existsSync(file("tls.crt"));
   const cert = hasCertificate ? readPEM(file("tls.crt"), "certificate") : undefined;
   const key = hasCertificate ? readPEM(file("tls.key"), "private key") : undefined;
-  if (last && last.ca === ca && last.cert === cert && last.key === key) return last;
+  if (last && last.files.ca === ca && last.files.cert === cert && last.files.key === key) return last;
   try {
     // The context notices a wrong key only if it has the same algorithm as the right one.
     if (cert && key && !new X509Certificate(cert).checkPrivateKey(parseKey(key))) {
       throw new Error("tls.key is not the key of tls.crt");
     }
-    // `ca.crt` can have only an intermediate authority. To add its root would widen the trust.
-    const options = { ca, cert, key, allowPartialTrustChain: true };
-    return { ca, cert, key, context: createSecureContext(options) };
+    return withContext({ ca, cert, key });
   } catch (error) {
     throw unusable(folder, messageOf(error));
   }
@@ -114,6 +128,10 @@ class LastGood<Content> {
 
   constructor(what: string, warn: Warn) {
     this.#warn = (error) => warn(`the client keeps using the last good ${what}`, error);
+  }
+
+  get content(): Content | undefined {
+    return this.#content;
   }
 
   /** Reads the files again. Throws only if they have never been usable. */
@@ -139,6 +157,16 @@ export class Identity {
   constructor(warn: Warn = doNothing) {
     this.#credential = new LastGood("credential", warn);
     this.#certificates = new LastGood("certificates", warn);
+  }
+
+  get lastGood(): IdentityFiles {
+    return { credential: this.#credential.content, certificates: this.#certificates.content?.files };
+  }
+
+  /** Takes the `lastGood` of another thread, for the case that the files are unusable when this one first reads them. */
+  adopt({ credential, certificates }: IdentityFiles): void {
+    if (credential) this.#credential.load(() => credential);
+    if (certificates) this.#certificates.load(() => withContext(certificates));
   }
 
   loadCredential(path: string): string {

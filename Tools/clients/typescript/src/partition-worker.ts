@@ -3,7 +3,7 @@ import { randomID } from "./instance.js";
 import { PartitionPlan } from "./partition-plan.js";
 import { backoff, codeOf, endsStandby, silenceFor } from "./policy.js";
 import { MemberValue, stayRegistered } from "./registration.js";
-import { renewal } from "./renewer.js";
+import { renewal } from "./renewal.js";
 import { type HoldOptions, type Scope, withScope } from "./scope.js";
 import type { Session } from "./session.js";
 import { Alarm, ChildController, doNothing, pause, waitFor } from "./signals.js";

@@ -1,13 +1,14 @@
 // The real timers and clocks. The cluster's time passes even while a test has replaced the global ones.
 
 import { AsyncResource } from "node:async_hooks";
-import { performance } from "node:perf_hooks";
 import timers from "node:timers";
 import { runInNewContext } from "node:vm";
 
 // Jest replaces only the globals. `node:test` also replaces the functions of this module, so keep them now.
 export const { setTimeout, clearTimeout, setImmediate } = timers;
-export const monotonicNow: () => number = performance.now.bind(performance);
+const uptimeSeconds = process.uptime.bind(process);
+/** Unlike `performance.now`, it has the same origin on all threads. Unlike `process.hrtime`, no fake timers replace it. */
+export const monotonicNow = (): number => uptimeSeconds() * 1000;
 // Jest can replace `Date` before any module loads. A new context has the original.
 export const wallNow: () => number = runInNewContext("Date.now");
 

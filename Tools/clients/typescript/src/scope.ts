@@ -58,7 +58,7 @@ export function heldUnder(signal: AbortSignal | undefined): readonly Tenure[] | 
 
 /** One try to hold some leases. */
 export class Scope {
-  readonly signals = new WorkSignals();
+  readonly signals = new WorkSignals(() => this.#noticeLosses());
   /** The first loss. */
   loss: LeaseLostError | undefined;
   readonly #session: Session;
@@ -98,6 +98,7 @@ export class Scope {
       const tenure = new Tenure(clock, claim, token, validUntil, {
         onLoss: (lost, loss) => this.#handleLoss(lost, loss),
         onRevocation: (revoked, loss) => this.#handleRevocation(revoked, loss),
+        onHang: () => this.checkDeadlines(),
       });
       this.#tenures.push(tenure);
       renewer.add(tenure);
@@ -121,15 +122,14 @@ export class Scope {
   async run<T>(work: () => T, onHang = doNothing): Promise<Outcome<Awaited<T>>> {
     const { progressTimeoutMs = Infinity, callerTenures = [] } = this.#options;
     const { stopping } = this.signals;
-    this.#hasWorkStarted = true;
     tenuresBySignal.set(this.signals.interruption, [...callerTenures, ...this.#tenures]);
-    this.#endWork = this.#session.beginWork();
     this.#watchdog = new Watchdog(this.#session.clock, progressTimeoutMs, {
       onGraceEnd: () => this.#handleGraceEnd(),
       onProgressTimeout: (phase) => this.#handleProgressTimeout(phase, onHang),
       onOverdue: (sinceStopMs) => this.#handleOverdue(sinceStopMs, onHang),
       onStillOverdue: (sinceStopMs) => this.#warnOfOverdueWork(sinceStopMs),
     });
+    this.#beginWork();
     const wasStopped = () => stopping.aborted || this.#transfers.size > 0;
     try {
       const value = await runWork(work);
@@ -145,12 +145,24 @@ export class Scope {
 
   /** Hands the lease to a caller of `acquire`, whose work runs until `release`. `closing` aborts at `close`. */
   runWithoutBlock(closing: AbortSignal): void {
-    this.#hasWorkStarted = true;
-    this.#endWork = this.#session.beginWork();
+    this.#beginWork();
     // The caller's signal cancels only the wait.
     for (const cancel of this.#cancels.splice(0)) cancel();
     this.#cancellation = closing;
     this.#cancels.push(onAbort(closing, () => this.#endRenewalsAtClose(closing.reason)));
+  }
+
+  #beginWork(): void {
+    this.#hasWorkStarted = true;
+    this.#endWork = this.#session.beginWork();
+    // A member whose event loop is blocked serves nobody, so its registration should expire.
+    const isRegistration = this.#options.capacity === "unlimited";
+    if (isRegistration) return;
+    for (const tenure of this.#tenures) this.#session.thread?.add(tenure, this.#watchdog?.hangsAt ?? Infinity);
+  }
+
+  #noticeLosses(): void {
+    for (const tenure of this.#tenures) tenure.isHeld();
   }
 
   /** Returns the result of a plain block, or throws. A loss takes precedence (rule 3). */
@@ -170,7 +182,9 @@ export class Scope {
   }
 
   recordProgress(): void {
-    this.#watchdog?.recordProgress();
+    if (!this.#watchdog) return;
+    this.#watchdog.recordProgress();
+    for (const { standIn } of this.#tenures) standIn?.hangsAt.set(this.#watchdog.hangsAt);
   }
 
   /**
@@ -316,8 +330,8 @@ export class Scope {
       for (const tenure of this.#tenures) tenure.giveUp("hung");
       return;
     }
-    // After a loss, only a late return counts as a hang, because the whole process may have been paused.
-    const isHang = phase === "running" && !this.loss;
+    // After another loss, only a late return counts as a hang, because the whole process may have been paused.
+    const isHang = phase === "running" && (!this.loss || this.loss.reason === "hung");
     if (isHang) this.#watchdog?.end();
     for (const tenure of this.#tenures) if (tenure.isHeld()) tenure.lose("hung");
     if (isHang) this.#reportHang(false, onHang);

@@ -8,7 +8,7 @@ import { setImmediate } from "./real-time.js";
 import { Renewer } from "./renewer.js";
 import { Requests } from "./requests.js";
 import { doNothing, waitFor } from "./signals.js";
-import type { Claim } from "./tenure.js";
+import type { Claim, Tenure } from "./tenure.js";
 import type { Warning } from "./types.js";
 import { Waiters } from "./waiters.js";
 import { asString, optional, parseBody } from "./wire.js";
@@ -38,6 +38,8 @@ export interface SessionOptions {
   readonly timeoutMs: number;
   readonly holder: string;
   readonly onWarning?: ((warning: Warning) => void) | undefined;
+  /** Renews the leases of running work while the event loop is blocked. */
+  readonly thread?: { add(tenure: Tenure, hangsAt: number): void };
 }
 
 /** What all calls of a client share: requests, renewals, cleanup and warnings. */
@@ -46,6 +48,7 @@ export class Session {
   readonly holder: string;
   readonly requests: Requests;
   readonly renewer: Renewer;
+  readonly thread: SessionOptions["thread"];
   readonly waiters: Waiters;
   readonly queues: LocalQueues;
   readonly #onWarning: SessionOptions["onWarning"];
@@ -63,6 +66,7 @@ export class Session {
     this.holder = options.holder;
     this.requests = new Requests(clock, endpoints, options.timeoutMs);
     this.renewer = new Renewer(this.requests, this.warn.bind(this));
+    this.thread = options.thread;
     this.waiters = new Waiters(this.requests);
     this.queues = new LocalQueues(clock);
     this.requests.mayChangeCluster = () => this.renewer.isEmpty;

@@ -10,8 +10,10 @@ export function doNothing(): void {}
  * All callbacks of a signal share one listener. Node.js warns about more than ten, and adds each in linear time.
  */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): Cancel {
-  if (signal?.aborted) callback();
-  if (!signal || signal.aborted) return doNothing;
+  // The signal of a lease can abort between two reads.
+  const isAborted = signal?.aborted;
+  if (isAborted) callback();
+  if (!signal || isAborted) return doNothing;
   let subscription = subscriptions.get(signal);
   if (!subscription) {
     const callbacks = new Set<() => void>();

@@ -1,8 +1,10 @@
+import type { AtomicNumber } from "./atomic-number.js";
 import type { Cancel, Clock } from "./clock.js";
 import type { LossReason } from "./codes.js";
-import { LeaseLostError, type LossDetails } from "./errors.js";
+import { type FailedAttempt, LeaseLostError, type LossDetails } from "./errors.js";
 import { type Failure, Failures } from "./failures.js";
 import type { ClaimEnd } from "./policy.js";
+import type { Renewable } from "./renewal.js";
 import { doNothing } from "./signals.js";
 import { Validity } from "./validity.js";
 
@@ -22,7 +24,25 @@ export interface TenureHandlers {
   onLoss(tenure: Tenure, loss: LeaseLostError): void;
   /** The lease was revoked, and stays usable for the added time (rule 3). */
   onRevocation(tenure: Tenure, postponedLoss: LeaseLostError): void;
+  /** The renewal thread has given the lease up, because the work has made no progress in time. */
+  onHang(): void;
 }
+
+/** The renewal thread's part in a lease. It extends the validity while the event loop is blocked (rule 4). */
+export interface StandIn {
+  /** When the thread stops renewing, unless the work makes progress. */
+  readonly hangsAt: AtomicNumber;
+  /** Calls `handleReport` with all that the thread has reported so far. */
+  receiveReports(): void;
+  /** From now on, the thread cannot change the validity. */
+  end(): void;
+}
+
+/** What the renewal thread has learned. A failure explains the loss only if the validity ends at its `until`. */
+export type StandInReport =
+  | { kind: "lost" | "postponed"; end: ClaimEnd }
+  | { kind: "hung" }
+  | { kind: "failed"; until: number; lastAttempt: FailedAttempt };
 
 /** Ends a request under a lease. Call `check` before each attempt: it throws if the request must not continue. */
 export interface RequestGuard {
@@ -31,10 +51,12 @@ export interface RequestGuard {
 }
 
 /** One holding of a lease. Once it has ended, nothing revives it (rule 3). */
-export class Tenure {
+export class Tenure implements Renewable {
   readonly claim: Claim;
   readonly token: bigint;
   readonly validity: Validity;
+  /** Set while the work runs and the lease is renewed. */
+  standIn: StandIn | undefined;
   /** Set by a revocation with added time. */
   postponedLoss: LeaseLostError | undefined;
   /** Set if the lease was lost before its work had ended. */
@@ -47,6 +69,7 @@ export class Tenure {
   #activeAt = Infinity;
   #longestGapMs = 0;
   #failures: Failures | undefined;
+  #standInFailure: { until: number; lastAttempt: FailedAttempt } | undefined;
   /** Set when the holder gives the lease up. */
   #finishedAs: LossReason | undefined;
   #isOverdue = false;
@@ -61,7 +84,7 @@ export class Tenure {
     this.claim = claim;
     this.token = token;
     this.#clock = clock;
-    this.validity = new Validity(claim.ttlMs, validUntil, clock.now());
+    this.validity = Validity.ofGrant(claim.ttlMs, validUntil, clock.now());
     this.#handlers = handlers;
     this.#restartTimer();
   }
@@ -73,6 +96,7 @@ export class Tenure {
 
   /** Reads the clock, because a blocked event loop has run no timers (rule 2). */
   isHeld(): boolean {
+    this.standIn?.receiveReports();
     if (this.#clock.now() >= this.validity.until) this.#expire();
     return !this.loss && !this.#finishedAs;
   }
@@ -127,6 +151,7 @@ export class Tenure {
   /** Ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends. */
   giveUp(reason: "hung" | "client_stopped"): void {
     this.#givenUpAs = reason;
+    this.#endStandIn();
     this.#exemptSave?.abort(this.interruption);
     if (this.isHeld()) this.#restartTimer();
   }
@@ -137,9 +162,25 @@ export class Tenure {
 
   /** Loses the lease, unless it was revoked with added time. `sentAt` must not be later than the answered attempt. */
   handleClaimEnd(end: ClaimEnd, sentAt: number): void {
-    const { reason, revocation } = end;
     if (!this.isHeld()) return;
-    if (!this.validity.postponeLoss(end.remainingMs, sentAt, this.#clock.now())) {
+    const isPostponed = this.validity.postponeLoss(end.remainingMs, sentAt, this.#clock.now());
+    this.#applyClaimEnd(end, isPostponed);
+  }
+
+  /** A report precedes the end of the validity, even if the event loop reads it later. */
+  handleReport(report: StandInReport): void {
+    if (report.kind === "failed") {
+      this.#standInFailure = report;
+    } else if (report.kind === "hung") {
+      this.giveUp("hung");
+      this.#handlers.onHang();
+    } else {
+      this.#applyClaimEnd(report.end, report.kind === "postponed");
+    }
+  }
+
+  #applyClaimEnd({ reason, revocation }: ClaimEnd, isPostponed: boolean): void {
+    if (!isPostponed) {
       this.lose(reason, { revocation });
     } else if (!this.postponedLoss) {
       this.postponedLoss = new LeaseLostError(this.claim.name, reason, { revocation });
@@ -156,6 +197,8 @@ export class Tenure {
   /** Records a failure to renew (rule 24). */
   recordFailure(failure?: Failure): void {
     const now = this.#clock.now();
+    // The renewal thread may have renewed the lease meanwhile.
+    if (this.validity.renewalDueAt > this.#activeAt) this.expectRenewal(this.validity.renewalDueAt);
     [this.#longestGapMs, this.#activeAt] = [Math.max(this.#longestGapMs, now - this.#activeAt), now];
     if (!failure) return;
     this.#failures ??= new Failures();
@@ -165,8 +208,11 @@ export class Tenure {
   /** A running client makes an attempt in each fifth of the TTL, so a gap of half of it is a pause. */
   #expire(): void {
     this.recordFailure();
+    const standInAttempt =
+      this.#standInFailure?.until === this.validity.until ? this.#standInFailure.lastAttempt : undefined;
     if (this.#givenUpAs) this.lose(this.#givenUpAs);
     else if (this.postponedLoss) this.lose("revoked", { revocation: this.postponedLoss.revocation });
+    else if (standInAttempt) this.lose("expired_locally", { lastAttempt: standInAttempt });
     else if (this.#longestGapMs >= this.claim.ttlMs / 2) this.lose("process_paused");
     else this.lose("expired_locally", { lastAttempt: this.#failures?.explainLoss() });
   }
@@ -175,6 +221,7 @@ export class Tenure {
     if (this.loss || this.#finishedAs) return;
     this.loss = new LeaseLostError(this.claim.name, reason, details);
     this.#cancelTimer();
+    this.#endStandIn();
     this.#handlers.onLoss(this, this.loss);
     this.#requests?.abort(this.loss);
     this.#exemptSave?.abort(this.loss);
@@ -185,6 +232,12 @@ export class Tenure {
     this.isHeld();
     this.#finishedAs ??= reason;
     this.#cancelTimer();
+    this.#endStandIn();
+  }
+
+  #endStandIn(): void {
+    this.standIn?.end();
+    this.standIn = undefined;
   }
 
   /** This timer keeps the process alive while the lease is held, unless the work is overdue or was given up. */

@@ -1,7 +1,7 @@
 import { LeaseholdError } from "./errors.js";
 import { codeOf } from "./policy.js";
 import { inOwnContext, setImmediate } from "./real-time.js";
-import { batches, halves, RENEWAL_TIMEOUT_MS, renewal } from "./renewer.js";
+import { batches, halves, RENEWAL_TIMEOUT_MS, renewal } from "./renewal.js";
 import type { Requests } from "./requests.js";
 import { doNothing, onAbort, pause } from "./signals.js";
 import type { Claim } from "./tenure.js";

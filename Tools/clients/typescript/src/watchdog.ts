@@ -40,6 +40,11 @@ export class Watchdog {
     this.#schedule();
   }
 
+  /** When the work hangs unless it makes progress. */
+  get hangsAt(): number {
+    return this.#progressAt + this.#progressTimeoutMs;
+  }
+
   /** Call `checkDeadlines` first: progress after the deadline is too late, even if no timer has run. */
   recordProgress(): void {
     this.#progressAt = this.#clock.now();
@@ -76,7 +81,7 @@ export class Watchdog {
 
   get #deadline(): number {
     if (this.#hasEnded) return Infinity;
-    return Math.min(this.#stopDeadline, this.#progressAt + this.#progressTimeoutMs);
+    return Math.min(this.#stopDeadline, this.hangsAt);
   }
 
   #handleStopDeadline(): void {

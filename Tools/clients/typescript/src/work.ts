@@ -11,12 +11,33 @@ export function stopTimeout(graceMs: number | undefined): number {
   return graceMs ? graceMs + RETURN_AFTER_GRACE_MS : 10_000;
 }
 
+const REFRESH = Symbol("refresh");
+
+/** All signals share this getter, because V8 is slow with objects that each have their own. */
+const REFRESHING_ABORTED = {
+  get(this: AbortSignal & { [REFRESH]: () => void }): boolean {
+    const isAborted = () => Reflect.get(Object.getPrototypeOf(this), "aborted", this);
+    if (isAborted()) return true;
+    this[REFRESH]();
+    return isAborted();
+  },
+};
+
 /** "Please finish" and the interruption (rule 27). */
 export class WorkSignals {
   readonly #stopping = new AbortController();
   readonly #interruption = new AbortController();
   readonly stopping = this.#stopping.signal;
   readonly interruption = this.#interruption.signal;
+
+  /** `refresh` runs before each read of `aborted`, so that a loop which never yields to the event loop still ends. */
+  constructor(refresh?: () => void) {
+    if (!refresh) return;
+    for (const signal of [this.stopping, this.interruption]) {
+      Object.defineProperty(signal, REFRESH, { value: refresh });
+      Object.defineProperty(signal, "aborted", REFRESHING_ABORTED);
+    }
+  }
 
   /** Begins an orderly stop. */
   stop(reason: unknown, graceMs = 0): void {

@@ -91,6 +91,16 @@ test("a warning leaves standard error blocking for children", { skip: process.pl
   }
 });
 
+test("the renewal thread leaves standard output blocking", { skip: process.platform !== "linux" }, async () => {
+  const library = createRequire(import.meta.url).resolve("../dist/thread/renewal-thread.js");
+  const program = `
+    const mode = () => /flags.*/.exec(require("node:fs").readFileSync("/proc/self/fdinfo/1", "utf8"))[0];
+    const before = mode();
+    require(${JSON.stringify(library)}).startRenewalThread(() => process.exit(2));
+    setTimeout(() => process.exit(mode() === before ? 0 : 1), 500);`;
+  assert.deepEqual(await once(spawn(process.execPath, ["-e", program]), "exit"), [0, null]);
+});
+
 test("a log that nobody reads does not prevent an exit", async () => {
   const program = `
     const { logWarning } = require(${JSON.stringify(createRequire(import.meta.url).resolve("../dist/log.js"))});

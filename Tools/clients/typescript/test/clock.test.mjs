@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { includingSuspension, SystemClock } from "../dist/clock.js";
+import { createClockState, includingSuspension, SystemClock } from "../dist/clock.js";
 import { Heap } from "../dist/heap.js";
 
 test("the clock counts suspension, and ignores a step back", () => {
@@ -14,6 +14,25 @@ test("the clock counts suspension, and ignores a step back", () => {
   assert.equal(now(), 10);
   wall += 60_000;
   assert.equal(now(), 60_010);
+});
+
+test("two threads read the same time, whichever of them has seen a step", () => {
+  let wall = 5000;
+  const state = createClockState();
+  const [first, second] = [0, 1].map(() =>
+    includingSuspension(
+      () => 0,
+      () => wall,
+      state,
+    ),
+  );
+  first();
+  for (const stepMs of [20_000, -20_000]) {
+    wall += stepMs;
+    assert.equal(second(), 20_000);
+  }
+  wall += 1000;
+  assert.deepEqual([first(), second()], [21_000, 21_000]);
 });
 
 test("a distant timer neither overflows nor sleeps through a resume", { timeout: 30_000 }, async () => {

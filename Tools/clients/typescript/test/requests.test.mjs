@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { test } from "node:test";
 import { ClusterView } from "../dist/cluster.js";
 import { HTTPEndpoint } from "../dist/endpoint.js";
-import { renewal } from "../dist/renewer.js";
+import { renewal } from "../dist/renewal.js";
 import { parseBody } from "../dist/wire.js";
 import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.mjs";
 

@@ -1,0 +1,62 @@
+import type { Identity, IdentityFiles } from "../credentials.js";
+import type { Settings } from "../settings.js";
+import type { Tenure } from "../tenure.js";
+import { type RenewalThread, startRenewalThread } from "./renewal-thread.js";
+
+const NO_THREAD = "cannot run the renewal thread, so a blocked event loop renews nothing and can lose its leases";
+
+/** All clients share one thread. It is null if it could not start, or has failed. */
+let thread: RenewalThread | null | undefined;
+
+/** Connects one client to the renewal thread of the process. */
+export class ThreadLink {
+  readonly #settings: Settings;
+  readonly #timeoutMs: number;
+  readonly #identity: Identity;
+  readonly #warn: (context: string, error: unknown) => void;
+  /** What the thread has last been told. */
+  #route: { number: number; cluster: string | undefined; lastGood: IdentityFiles } | undefined;
+
+  constructor(
+    settings: Settings,
+    timeoutMs: number,
+    identity: Identity,
+    warn: (context: string, error: unknown) => void,
+  ) {
+    this.#settings = settings;
+    this.#timeoutMs = timeoutMs;
+    this.#identity = identity;
+    this.#warn = warn;
+  }
+
+  /** Lets the thread renew a lease whose work begins. The first call in a process starts the thread. */
+  add(tenure: Tenure, hangsAt: number): void {
+    if (thread === undefined) this.#start();
+    thread?.add(tenure, this.#routeTo(thread, tenure.claim.cluster), hangsAt);
+  }
+
+  #start(): void {
+    const handleFailure = (error: unknown) => {
+      thread = null;
+      this.#warn(NO_THREAD, error);
+    };
+    try {
+      thread = startRenewalThread(handleFailure);
+    } catch (error) {
+      handleFailure(error);
+    }
+  }
+
+  #routeTo(running: RenewalThread, cluster: string | undefined): number {
+    const { lastGood } = this.#identity;
+    const known = this.#route;
+    const hasSameFiles =
+      known?.lastGood.credential === lastGood.credential && known?.lastGood.certificates === lastGood.certificates;
+    if (known && known.cluster === cluster && hasSameFiles) return known.number;
+    const { hasDefaultEndpoints, hasURLs, tls, credentialFile } = this.#settings;
+    const endpoints = this.#settings.endpoints.map(({ href }) => href);
+    const route = { endpoints, hasDefaultEndpoints, hasURLs, tls, credentialFile, timeoutMs: this.#timeoutMs, cluster };
+    this.#route = { number: running.setRoute(route, lastGood), cluster, lastGood };
+    return this.#route.number;
+  }
+}

@@ -1,0 +1,119 @@
+import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { PROCESS_CLOCK } from "../clock.js";
+import type { IdentityFiles } from "../credentials.js";
+import { inOwnContext } from "../real-time.js";
+import type { Tenure } from "../tenure.js";
+import { Control, type Order, type Report, type Route, type ThreadData } from "./protocol.js";
+import { createPage, type Slot, slotsOf, toleranceFor } from "./slot.js";
+import { THREAD_SOURCE } from "./source.js";
+
+/** The event loop's end of the connection to the thread. */
+export interface ThreadPort {
+  send(order: Order): void;
+  /** Takes the next report, which must exist. */
+  receive(): Report;
+}
+
+/** Hands leases to the thread that renews them while the event loop is blocked (rule 4). */
+export class RenewalThread {
+  readonly #control: Control;
+  readonly #port: ThreadPort;
+  readonly #routeNumbers = new Map<string, number>();
+  /** The lease in each slot. */
+  readonly #tenures: (Tenure | undefined)[] = [];
+  readonly #freeSlots: Slot[] = [];
+  #reportCount = 0;
+
+  constructor(control: Control, port: ThreadPort) {
+    this.#control = control;
+    this.#port = port;
+  }
+
+  /** Returns the number of a route. Clients with the same settings share it, so a route need never be removed. */
+  setRoute(route: Route, lastGood: IdentityFiles): number {
+    const key = JSON.stringify(route);
+    const number = this.#routeNumbers.get(key) ?? this.#routeNumbers.size;
+    this.#routeNumbers.set(key, number);
+    this.#port.send({ kind: "route", number, route, lastGood });
+    return number;
+  }
+
+  /** Lets the thread renew a lease until the renewals of its tenure end. */
+  add(tenure: Tenure, route: number, hangsAt: number): void {
+    const { name, claim, ttlMs } = tenure.claim;
+    const slot = this.#takeSlot();
+    slot.fill({ route, name, claim, ttlMs });
+    slot.hangsAt.set(hangsAt);
+    this.#tenures[slot.index] = tenure;
+    const ownCells = tenure.validity.moveTo(slot);
+    tenure.standIn = {
+      hangsAt: slot.hangsAt,
+      receiveReports: this.#receiveReports,
+      end: () => {
+        tenure.validity.moveTo(ownCells);
+        this.#tenures[slot.index] = undefined;
+        this.#freeSlots.push(slot);
+      },
+    };
+    const at = tenure.validity.renewalDueAt + toleranceFor(ttlMs);
+    const wasScheduledAt = this.#control.nextScanAt.update((current) => Math.min(current, at));
+    if (at < wasScheduledAt) this.#port.send({ kind: "scan", at });
+  }
+
+  /** Call it only from a turn of the event loop, because it tells the thread that the loop runs. */
+  handlePing(): void {
+    this.#control.pingedAt.set(0);
+    this.#receiveReports();
+  }
+
+  /** A report can cause a nested call, which handles the later reports. */
+  readonly #receiveReports = (): void => {
+    while (this.#reportCount < this.#control.reportCount.get()) {
+      this.#reportCount++;
+      const report = this.#port.receive();
+      const tenure = this.#tenures[report.slot];
+      if (tenure?.claim.claim === report.claim) tenure.handleReport(report);
+    }
+  };
+
+  #takeSlot(): Slot {
+    const position = this.#freeSlots.findLastIndex((slot) => !slot.isPinned);
+    if (position >= 0) return this.#freeSlots.splice(position, 1)[0] as Slot;
+    const page = createPage();
+    for (const slot of slotsOf(page, this.#tenures.length)) {
+      this.#tenures.push(undefined);
+      this.#freeSlots.push(slot);
+    }
+    this.#port.send({ kind: "page", page });
+    return this.#takeSlot();
+  }
+}
+
+/** Starts a thread that does not keep the process alive. It throws, or calls `onFailure` if the thread fails later. */
+export function startRenewalThread(onFailure: (error: unknown) => void): RenewalThread {
+  const control = new Control();
+  const { port1: inbox, port2: reports } = new MessageChannel();
+  const workerData: ThreadData = { control: control.memory, clock: PROCESS_CLOCK, reports };
+  const options = {
+    // A bundler moves files and rewrites functions, but leaves a string as it is.
+    eval: true,
+    workerData,
+    transferList: [reports],
+    // The thread would otherwise inherit the preloads of the program, from its flags and from NODE_OPTIONS.
+    execArgv: [],
+    env: {},
+    // Node.js would otherwise open the standard streams of the process, which makes its pipes non-blocking.
+    stdout: true,
+    stderr: true,
+  };
+  const worker = inOwnContext(() => new Worker(THREAD_SOURCE, options));
+  const thread = new RenewalThread(control, {
+    send: (order) => worker.postMessage(order),
+    receive: () => receiveMessageOnPort(inbox)?.message,
+  });
+  worker.on("message", () => thread.handlePing());
+  worker.on("error", onFailure);
+  // This must come last, because a listener references the worker again.
+  worker.unref();
+  return thread;
+}

@@ -1,0 +1,216 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createRequire } from "node:module";
+import { text } from "node:stream/consumers";
+import { test } from "node:test";
+import { register } from "../dist/registration.js";
+import { holdOne } from "../dist/scope.js";
+import { pause } from "../dist/signals.js";
+import { Control } from "../dist/thread/protocol.js";
+import { RenewalThread } from "../dist/thread/renewal-thread.js";
+import { Scanner } from "../dist/thread/scanner.js";
+import { count, fakeNode, fakeSession, grant, healthy, never, observe, options, refusal, SILENT } from "./fakes.mjs";
+
+/** A client and its renewal thread, each with its own timers and endpoints. */
+class Process {
+  #isPinged = false;
+  #handle;
+  orders = [];
+
+  constructor(answer = healthy) {
+    const control = new Control();
+    const reports = [];
+    this.thread = fakeSession(answer);
+    const scanner = new Scanner(this.thread.clock, control, {
+      connect: () => this.thread.session.requests,
+      ping: () => {
+        this.#isPinged = true;
+      },
+      report: (report) => reports.push(report),
+    });
+    const send = (order) => {
+      this.orders.push(order);
+      scanner.handleOrder(order);
+    };
+    this.#handle = new RenewalThread(control, { send, receive: () => reports.shift() });
+    const route = this.#handle.setRoute({}, {});
+    this.loop = fakeSession(answer, { thread: { add: (tenure, at) => this.#handle.add(tenure, route, at) } });
+  }
+
+  /** Starts work that runs until the test calls `finish`. */
+  async hold(more, name = "a") {
+    const run = {};
+    const work = (lease) => new Promise((finish) => Object.assign(run, { lease, finish }));
+    run.outcome = observe(holdOne(this.loop.session, name, { ...options, ...more }, never, work));
+    await this.run(0);
+    return run;
+  }
+
+  /** Lets time pass on both threads. */
+  async run(ms) {
+    for (let left = ms; left >= 0; left -= 50) {
+      const stepMs = Math.min(left, 50);
+      await this.loop.clock.advance(stepMs);
+      await this.thread.clock.advance(stepMs);
+      if (this.#isPinged) this.#handle.handlePing();
+      this.#isPinged = false;
+    }
+  }
+
+  /** Lets time pass while the event loop is blocked. */
+  async block(ms) {
+    await this.thread.clock.advance(ms);
+    this.loop.clock.time += ms;
+  }
+}
+
+const timesOf = ({ sent }) => sent.map(({ at }) => at);
+const atRenewal = (resultOf) => (attempt) => (attempt.path === "renew-batch" ? resultOf(attempt) : healthy(attempt));
+const revocation = (remaining) => refusal(410, "lost", { reason: "revoked", by: "ana", remaining_ms: remaining });
+
+test("the thread renews while the event loop is blocked, and the stale timers report nothing", async () => {
+  const process = new Process();
+  const { lease, finish, outcome } = await process.hold();
+  await process.block(5000);
+  assert.deepEqual([timesOf(process.thread), lease.validForMs], [[1300, 2450, 3600, 4750], 2750]);
+  await process.run(5000);
+  finish(7);
+  await process.run(0);
+  assert.deepEqual([outcome, process.thread.sent.length, process.loop.warnings], [{ value: 7 }, 4, []]);
+});
+
+test("the thread completes a renewal that the event loop has begun", async () => {
+  let isFirst = true;
+  const process = new Process(atRenewal((attempt) => (isFirst ? SILENT : healthy(attempt))));
+  const { lease } = await process.hold();
+  await process.run(1000);
+  isFirst = false;
+  await process.block(10_000);
+  await process.run(1000);
+  assert.deepEqual([lease.isLost, process.loop.warnings], [false, []]);
+});
+
+test("the thread sends nothing in an outage while the event loop runs", async () => {
+  const process = new Process(atRenewal(() => SILENT));
+  const { lease } = await process.hold();
+  await process.run(4000);
+  assert.deepEqual([lease.signal.reason.reason, process.thread.sent], ["expired_locally", []]);
+});
+
+test("the thread renews neither registrations nor leases whose work has returned", async () => {
+  const process = new Process();
+  observe(register(process.loop.session, "service", options, never, () => SILENT));
+  (await process.hold()).finish();
+  await process.run(0);
+  await process.block(5000);
+  assert.deepEqual(process.thread.sent, []);
+});
+
+test("most leases need no message to the thread, and many share its renewals", async () => {
+  const process = new Process();
+  for (let number = 0; number < 100; number++) await process.hold({}, `lease-${number}`);
+  await process.block(1300);
+  assert.deepEqual(
+    [process.orders.map(({ kind }) => kind), process.thread.sent.map(({ body }) => body.claims.length)],
+    [["route", "page", "page"], [100]],
+  );
+});
+
+for (const [reason, more, resultOf] of [
+  ["revoked", {}, () => ({ claims: [revocation()] })],
+  ["unauthorized", {}, () => refusal(403, "denied")],
+  ["expired_locally", {}, () => refusal(503, "no_quorum")],
+  ["hung", { progressTimeoutMs: 2000 }, healthy],
+]) {
+  test(`a blocked event loop sees a loss with its reason, however late it looks: ${reason}`, async () => {
+    for (const look of [
+      (lease) => assert.throws(lease.check, { reason }),
+      (lease) => assert.equal(lease.validForMs, 0),
+      ({ stopping }) => assert.ok(stopping.aborted),
+      ({ signal }) => assert.ok(signal.aborted),
+    ]) {
+      const process = new Process(atRenewal(resultOf));
+      const { lease } = await process.hold(more);
+      await process.block(60_000);
+      look(lease);
+      assert.equal(lease.signal.reason.reason, reason);
+      assert.ok(process.thread.sent.at(-1).at < 3000);
+    }
+  });
+}
+
+test("each check of blocking work is progress for the thread too", async () => {
+  const process = new Process();
+  const { lease } = await process.hold({ progressTimeoutMs: 2000 });
+  for (let step = 0; step < 10; step++) {
+    await process.block(1900);
+    lease.check();
+  }
+});
+
+test("the added time is computed once, whichever thread learns of the revocation", async () => {
+  for (const runsMs of [0, 1000]) {
+    const process = new Process(atRenewal(() => ({ claims: [revocation(10_100)] })));
+    const { lease } = await process.hold({ graceMs: 60_000 });
+    // The first response comes to the event loop at 1 s, or to the thread at 1.3 s.
+    const lossAt = runsMs ? 8890 : 9490;
+    await process.run(runsMs);
+    await process.block(5000 - runsMs);
+    assert.deepEqual([lease.stopping.aborted, lease.signal.aborted], [true, false]);
+    await process.run(1000);
+    await process.block(lossAt - 6001);
+    lease.check();
+    await process.block(2);
+    assert.throws(lease.check, { reason: "revoked", revocation: { by: "ana", note: undefined } });
+  }
+});
+
+test("a revocation without a grace ends the added time of blocking work", async () => {
+  const process = new Process(atRenewal(({ at }) => ({ claims: [revocation(at < 2000 ? 600_000 : undefined)] })));
+  const { lease } = await process.hold();
+  await process.block(2200);
+  lease.check();
+  await process.block(300);
+  assert.throws(lease.check, { reason: "revoked" });
+});
+
+test("a late response revives neither a lost lease nor the next lease in its slot", async () => {
+  const process = new Process(atRenewal(() => pause(process.thread.clock, 500).then(() => ({ claims: [grant("a")] }))));
+  const first = await process.hold();
+  await process.block(1300);
+  // Only the event loop sees the validity end.
+  process.loop.clock.time = 3000;
+  assert.ok(first.lease.isLost);
+  process.loop.clock.time = 1300;
+  const second = await process.hold({ ttlMs: 2000 }, "b");
+  await process.block(500);
+  assert.deepEqual([first.lease.validForMs, second.lease.validForMs], [0, 1500]);
+});
+
+/** Runs a program that blocks its event loop under a lease. Resolves to its output, and to the number of renewals. */
+async function runBlockingProgram(t, flags, blockMs) {
+  const { endpoints, sent } = await fakeNode(t);
+  const program = `
+    const { Client } = require(${JSON.stringify(createRequire(import.meta.url).resolve("leasehold"))});
+    const client = new Client({ endpoints: "${endpoints}", onWarning: ({ message }) => console.log(message) });
+    const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${blockMs});
+    client.withLease("a", { ttlMs: 3000 }, block).then(() => client.withLease("a", { ttlMs: 3000 }, () => {}));`;
+  const child = spawn(process.execPath, [...flags, "-e", program], { timeout: 30_000, killSignal: "SIGKILL" });
+  const [output, status] = await Promise.all([text(child.stdout), once(child, "exit")]);
+  assert.deepEqual(status, [0, null]);
+  return { output, sent };
+}
+
+test("a real thread renews with the ID of the cluster, and lets the process exit", async (t) => {
+  const { output, sent } = await runBlockingProgram(t, [], 4000);
+  assert.deepEqual([output, sent[1].path, sent[1].headers["leasehold-cluster"]], ["", "renew-batch", "c1"]);
+});
+
+test("where no thread can start, the client warns once and works", async (t) => {
+  const flag = process.allowedNodeEnvironmentFlags.has("--permission") ? "--permission" : "--experimental-permission";
+  const network = process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : [];
+  const { output, sent } = await runBlockingProgram(t, [flag, "--allow-fs-read=*", ...network], 0);
+  assert.match(output, /^cannot run the renewal thread.*\n$/);
+  assert.equal(count(sent, "release"), 2);
+});

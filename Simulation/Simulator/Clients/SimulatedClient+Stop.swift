@@ -137,9 +137,7 @@ extension SimulatedClient {
         guard let limit = stopDeadline, let core else { return }
         let now = steadyNow(world)
         if isClosed {
-            // The program waits for its last releases, but not for the cancels of its acquires.
-            let hasReleased = tenureOutcomes.pending.isEmpty || tenureManager.isDone(core)
-            guard hasReleased, !tenureManager.hasLeasesInUse else { return }
+            guard !tenureManager.hasLeasesInUse else { return }
         } else {
             guard tenureManager.isDone(core) || now >= limit else { return }
             for tenure in self.core?.mutate({ core in tenureManager.close(&core, now: now) }) ?? [] {

@@ -45,6 +45,13 @@ final class SimulatedCommand {
         if random.chance(1, in: 2) { end(.exited(1), within: runner.ttl / 2, includingDaemon: true, world) }
     }
 
+    /// Sends TERM to the command itself, which may ignore it, die of it, or exit with 0 before its worker has finished.
+    func terminateOwnProcess(_ world: World) {
+        guard random.chance(2, in: 3) else { return }
+        let status = ExitStatus.exited(random.chance(1, in: 3) ? 1 : 0)
+        change(within: runner.ttl, world) { $0.status = $0.status ?? status }
+    }
+
     /// Sends KILL to all processes.
     func kill(_ world: World) {
         if status == nil { wasStopped = true }

@@ -82,6 +82,7 @@ final class SimulatedGuardian: SimulatedProcess {
         }
         guard command.isAlive else { return finish(runner, world) }
         switch state.nextAction(now: now) {
+        case .terminateCommand: command.terminateOwnProcess(world)
         case .terminate: command.terminate(world)
         case .kill: command.kill(world)
         case .report, .nameAwaited, nil: break

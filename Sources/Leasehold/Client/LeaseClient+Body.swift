@@ -191,7 +191,9 @@ extension LeaseClient {
     @discardableResult
     func releaseAfterBody(_ tenure: SharedTenure, _ timeout: Duration?) async -> TenureEndReason? {
         await tenure.waitForTransfer()
-        let limit = min(timeout ?? thread.configuration.requestTimeout, tenure.remaining)
+        var usual = thread.configuration.requestTimeout
+        if thread.isDraining, !tenure.recordsSuccess { usual = max(usual, Duration(CleanupTimer.releaseTimeout)) }
+        let limit = min(timeout ?? usual, tenure.remaining)
         // A body that has released the lease itself knows the result. The claim may have expired since.
         let wasReleased = tenure.isReleased
         do throws(LeaseholdError) {

@@ -63,6 +63,8 @@ extension ClientEngine {
         case .endingLater(let reason, let addedTime):
             thread.callbackQueue.notify(
                 .ending(name: name, token: token, TenureEndReason(reason), remaining: Duration(addedTime.end - now)))
+            // No work runs under a registration, so it needs no added time.
+            if tenure.use == .registration { return releaseUnused(tenure, now) }
             for tenure in tenure.work?.tenures ?? [tenure] { tenure.announceEnd() }
         case .expired: endLostTenure(tenure, .expiredLocally, now)
         case .lost(let reason):

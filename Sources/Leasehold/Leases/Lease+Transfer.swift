@@ -29,6 +29,8 @@ extension Lease {
         let successor = LeaseholdBase.ClaimID(claim.rawValue)
         let transfer = tenure.beginTransfer { [tenure, thread] in
             let remaining = try await thread?.refuseTransferDuringPause(of: tenure, timeout: timeout)
+            // The grace may have ended during the read. Work that has merely returned still wants its transfer.
+            if let loss = tenure.loss, loss.reason == .hung { throw loss }
             _ = tenure.withValidity { validity, now in validity.resign(.transferred(to: successor), now: now) }
             _ = tenure.stop()
             tenure.work?.cancel()

@@ -24,8 +24,9 @@ extension Subcommand {
             learns of the revocation at its next renewal, and can release the lease earlier.
 
             Within the grace, a holder is asked to stop, and can still save its record. The
-            command of leasehold run gets SIGTERM, and SIGKILL at the end of the grace. A
-            library's work gets about the grace minus one TTL.
+            command of leasehold run gets SIGTERM, unless it has --on-lost kill, and SIGKILL
+            at the end of the grace. A library's work gets about the grace minus one TTL, but
+            is interrupted as soon as its own grace option has passed.
 
             Use --now only if the holder is certainly gone. Otherwise two holders can
             overlap, and only resources that check fencing tokens are protected. --now also

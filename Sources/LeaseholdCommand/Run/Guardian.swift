@@ -339,6 +339,7 @@ struct Guardian: ~Copyable {
                 canName ? describe(ProcessTable.ownTree().descendants(of: CurrentProcess.id)) : ["all processes"]
         }
         switch order {
+        case .terminateCommand: forward(.terminate)
         // A stopped process cannot react to TERM before it continues.
         case .terminate: Descendants.send([.terminate, .continue], group: command.id, in: .ownTree())
         case .kill:

@@ -128,12 +128,24 @@ extension PartitionRunner {
                 handleFailure(of: purpose, wasAbandoned ? nil : error)
             }
         case .leaseChanged(let handle, let state) where handle == registration?.handle:
-            guard case .lost(let reason) = state else { return }
+            handleRegistrationChange(state, now: now)
+        case .leaseChanged(let handle, let state): commands.handleLeaseState(state, of: handle, now: now)
+        default: break
+        }
+    }
+
+    private mutating func handleRegistrationChange(_ state: LeaseState, now: MonotonicTime) {
+        switch state {
+        case .lost(let reason):
             Self.warn("the registration in \(worker.group) was lost (\(reason.code)); registering again")
             registration = nil
             worker.handleRegistrationEnd(now: now)
-        case .leaseChanged(let handle, let state): commands.handleLeaseState(state, of: handle, now: now)
-        default: break
+        // No work runs under a registration, so it needs no added time.
+        case .ending(_, _, .some):
+            Self.warn("the registration in \(worker.group) was revoked; registering again")
+            lastRegistration = nil
+            if let grant = registration.take() { release(.workers, grant) }
+        case .held, .atRisk, .ending: break
         }
     }
 

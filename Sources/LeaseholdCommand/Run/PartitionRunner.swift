@@ -152,8 +152,8 @@ struct PartitionRunner: ~Copyable {
             // A rebalance or a shutdown says nothing about the health of the partition.
             if cutoff == .limit { worker.handleFailure(of: command.partition, now: SystemClocks.monotonic) }
             Self.warn(
-                "the record file of \(lease.name) is not saved, because processes that its command had left running were "
-                    + "terminated; let the command wait for them, or add --kill-background if they are not part of the work"
+                "the record file of \(lease.name) is not saved, because processes that its command had left running did "
+                    + "not finish in time; let the command wait for them, or add --kill-background if they are not part of the work"
             )
         case .revoked(_, let reason): Self.warn(Runner.lost(lease, reason, command.state).message)
         case .ended(.exited(0)): worker.handleSuccess(of: command.partition)

@@ -29,7 +29,8 @@ extension Subcommand {
                 "preview: share partitions with other workers, and run one command per LEASE_PARTITION"),
             .value("max-hold", "TIME", "terminate the command after this time (default no limit)"),
             .boolean(
-                "kill-background", "after the command, terminate its remaining processes instead of waiting for them"),
+                "kill-background",
+                "terminate the processes that outlast the command by --grace, instead of waiting for them"),
             .boolean("allow-hidden", "run even if some of the command's processes cannot be found or killed"),
             .lockDelay,
         ] + Flag.job + Flag.capacity + Flag.budget + Flag.client,

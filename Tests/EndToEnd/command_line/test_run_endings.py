@@ -114,7 +114,9 @@ def test_ctrl_c_during_the_wait_stops_the_script(line, tmp_path, command):
 
 
 def test_ctrl_c_during_the_wait_for_remaining_processes_stops_the_script(line, tmp_path):
-    script = Script(line, tmp_path, "{leasehold} run {name} --ttl 10m --grace 4m -- sh -c 'echo $$ > started; tail -f /dev/null &'")
+    script = Script(
+        line, tmp_path, "{leasehold} run {name} --ttl 10m --grace 4m -- sh -c 'echo $$ > started; tail -f /dev/null &'"
+    )
     await_start(tmp_path)
     wait_for(lambda: script.has_terminal, 30, "the end of the command")
     script.press_ctrl_c()

@@ -222,6 +222,19 @@ def test_batch_of_a_partition_is_saved_if_only_daemons_are_terminated(line, tmp_
     assert runner.wait(30) == 0
 
 
+@pytest.mark.parametrize(("reader", "record"), [("cat", "new"), ("tail -f /dev/null", None)], ids=["finishes", "hangs"])
+def test_revoked_command_saves_only_if_its_compressor_finishes(line, tmp_path, reader, record):
+    trap = """trap 'echo last >&3; printf new > "$LEASE_RECORD"; exit 0' TERM"""
+    script = f"exec 3> >({reader} > file); {trap}; echo started; {WAIT}"
+    runner = start(line, tmp_path, "--record", "--ttl", "4s", "--grace", "1s", script=script)
+    runner.stdout.readline()
+    line.value(None, "revoke", tmp_path.name, "--grace", "10m")
+    assert runner.wait(30) == 79
+    assert record_of(line, tmp_path.name) == record
+    assert (tmp_path / "file").read_text() == ("last\n" if record else "")
+    assert not line.value(None, "get", tmp_path.name)["holders"]
+
+
 def test_revoked_command_that_gets_no_sigterm_can_finish_and_save(line, tmp_path):
     script = f'trap "touch terminated" TERM; echo started; {WAIT}; printf new > "$LEASE_RECORD"'
     runner = start(line, tmp_path, *JOB, "--ttl", "2s", "--on-lost", "kill", script=script)
@@ -252,12 +265,13 @@ def test_daemon_is_stopped_after_the_wait_and_does_not_fail_a_job(line, tmp_path
 def test_nothing_is_awaited_after_a_failure(line, tmp_path):
     runner = start(line, tmp_path, *JOB, "--grace", "100ms", script=f"{LEAVES_TAIL}; exit 3")
     assert runner.wait(30) == 3
-    assert "terminated sleep" in runner.stderr.read()
+    assert "terminated tail" in runner.stderr.read()
 
 
-def test_nothing_is_awaited_for_a_partition(line, tmp_path):
-    runner = start(line, tmp_path, "--partitions", "1", "--record", "--grace", "100ms", script=LEAVES_TAIL)
-    wait_for(lambda: record_of(line, f"{tmp_path.name}/0") == "new", 30, "the record")
+def test_nothing_is_awaited_for_a_partition_without_a_record(line, tmp_path):
+    runner = start(line, tmp_path, "--partitions", "1", "--grace", "100ms", script="tail -f /dev/null &")
+    tenures = wait_for(lambda: line.value(None, "history", f"{tmp_path.name}/0"), 30, "the release")
+    assert not tenures[-1]["failure_reason"]
     runner.terminate()
     assert runner.wait(30) == 0
 

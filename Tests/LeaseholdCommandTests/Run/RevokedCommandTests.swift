@@ -20,26 +20,49 @@ final class RevokedCommandTests: XCTestCase {
         return state
     }
 
-    func testTermComesAtOnceAndRenewalsPostponeKill() {
+    func testOnlyTheCommandGetsTermAndRenewalsPostponeKill() {
         var state = revokedGuardian()
-        XCTAssertEqual(state.nextAction(now: at(0)), .terminate)
+        XCTAssertEqual(state.nextAction(now: at(0)), .terminateCommand)
         XCTAssertEqual(state.nextActionTime, at(2_000))
         state.handleMessage(.revoked(Fixtures.deadlines(2_900, 3_000)))
-        // The processes of a wrapper that has died of TERM keep the whole time.
-        state.commandInterrupted(now: at(10))
-        state.commandExited(.killed(signal: 15), now: at(10))
         XCTAssertNil(state.nextAction(now: at(2_999)))
         XCTAssertEqual(state.nextAction(now: at(3_000)), .kill)
     }
 
+    /// The command is a wrapper that dies of TERM.
+    private func guardianOfWrappedProgram() -> GuardianState {
+        var state = revokedGuardian()
+        XCTAssertEqual(state.nextAction(now: at(0)), .terminateCommand)
+        state.commandInterrupted(now: at(10))
+        state.commandExited(.killed(signal: 15), now: at(10))
+        XCTAssertEqual(state.nextAction(now: at(10)), .terminate)
+        return state
+    }
+
+    func testProgramBehindAWrapperGetsTermAndTheWholeTime() {
+        var state = guardianOfWrappedProgram()
+        state.handleMessage(.revoked(Fixtures.deadlines(2_900, 3_000)))
+        XCTAssertEqual(state.nextActionTime, at(3_000))
+    }
+
     func testRequestedStopAndSuddenLossAreNotDelayed() {
         for message in [RunnerMessage.stop(Fixtures.deadlines(400, 500)), .leaseEnds(by: at(500))] {
-            var state = revokedGuardian()
-            XCTAssertEqual(state.nextAction(now: at(0)), .terminate)
+            var state = guardianOfWrappedProgram()
             state.handleMessage(message)
             state.handleMessage(.revoked(Fixtures.deadlines(2_900, 3_000)))
             XCTAssertEqual(state.nextActionTime, at(500))
         }
+    }
+
+    func testDaemonDoesNotUseTheAddedTime() {
+        var state = revokedGuardian()
+        XCTAssertEqual(state.nextAction(now: at(0)), .terminateCommand)
+        state.commandExited(.exited(0), now: at(10))
+        state.awaitedProcessesEnded(now: at(10))
+        XCTAssertNil(state.nextAction(now: at(10)))
+        XCTAssertEqual(state.nextAction(now: at(110)), .terminate)
+        XCTAssertEqual(state.nextAction(now: at(210)), .kill)
+        XCTAssertEqual(state.finalMessage(.exited(0)), .ended(.exited(0), .revocation))
     }
 
     func testCommandWithoutTermRunsOnAndItsProcessesAreAwaited() {
@@ -53,10 +76,12 @@ final class RevokedCommandTests: XCTestCase {
         XCTAssertEqual(state.finalMessage(.exited(0)), .cutShort(.lease))
     }
 
-    func testTermForAwaitedProcessesFailsTheRun() {
+    func testAwaitedProcessesGetTheGracePeriodAndTheirTermFailsTheRun() {
         var state = revokedGuardian()
         state.commandExited(.exited(0), now: at(0))
-        XCTAssertEqual(state.nextAction(now: at(0)), .terminate)
+        XCTAssertNil(state.nextAction(now: at(0)))
+        XCTAssertEqual(state.nextAction(now: at(100)), .terminate)
+        XCTAssertEqual(state.nextActionTime, at(2_000))
         XCTAssertEqual(state.finalMessage(.exited(0)), .cutShort(.lease))
     }
 

@@ -4,17 +4,22 @@ package import LeaseholdBase
 /// The guardian's decisions, without processes or clocks: when to end the processes that run under a lease.
 ///
 /// It receives events, and ``nextAction(now:)`` returns the next action until there is none. ``nextActionTime`` says
-/// when to ask again. An action applies to all processes of the command.
+/// when to ask again. Unless it says otherwise, an action applies to all processes of the command.
 ///
-///     running ──(deadline, stop, revocation, or loss)────▶ terminating ──(grace is over)──▶ killing, repeatedly
+///     running ──(deadline, stop, or end of the lease)────▶ terminating ──(grace is over)──▶ killing, repeatedly
 ///        └──────────────────────────(runner is gone)────────────────────────────────────────────▲
 ///
 /// A command that exits with 0 before any stop may not have finished its work: bash does not wait for `>(gzip > file)`,
 /// for example. So the guardian *awaits* the processes that are still in the command's session. If it has to end them, the
 /// run fails (trap 60). Daemons have left the session, and are not part of the work.
+///
+/// In the added time of a revocation, only the command's own process gets TERM, so that it can end its pipelines in order.
+/// The guardian stays in `running`, and sends KILL at the deadline that the renewals move.
 package struct GuardianState: Sendable {
-    /// What to do with every process.
+    /// What to do with the processes.
     package enum Action: Hashable, Sendable {
+        /// Send TERM to the command's own process only.
+        case terminateCommand
         /// Send TERM.
         case terminate
         /// Send KILL.
@@ -36,7 +41,7 @@ package struct GuardianState: Sendable {
         case runner
         /// The time of a requested stop has come. The lease is still held.
         case stop
-        /// An administrator is ending the lease, and has given the command added time.
+        /// The command ended by itself, after a revocation had given it added time.
         case revocation
     }
 
@@ -77,11 +82,17 @@ package struct GuardianState: Sendable {
     package private(set) var isDismissed = false
     private var deadlines: CommandDeadlines
     private var stop = CommandDeadlines.never
+    /// The earliest KILL of the stops that the runner has requested.
+    private var requestedKillAt = MonotonicTime.never
+    /// Whether the command has ended with another status than 0.
+    private var hasFailed = false
     /// Whether the runner has announced the end of the lease. Renewals no longer postpone the deadlines after that.
     private var isFinal = false
     /// Whether a revocation has given the command added time.
     private var isRevoked = false
-    /// Whether the command has exited by itself after such a revocation.
+    /// Whether the processes have yet to learn of that revocation. Without TERM, they never do.
+    private var mustAnnounceRevocation = false
+    /// Whether the command has exited by itself after that revocation.
     private var hasFinishedRevoked = false
     /// Whether a signal has asked the command to end.
     private var isInterrupted = false
@@ -119,8 +130,8 @@ package struct GuardianState: Sendable {
         case .renewed(let deadlines): leaseRenewed(deadlines)
         case .leaseEnds(let end): leaseEnds(by: end)
         case .revoked(let deadlines):
+            if !exchange(&isRevoked, with: true) { mustAnnounceRevocation = sendsTerminateFirst }
             leaseRenewed(deadlines)
-            isRevoked = true
         case .stop(let deadlines): handleStop(deadlines)
         case .dismiss: isDismissed = true
         case .signal, .resume: break
@@ -130,7 +141,10 @@ package struct GuardianState: Sendable {
     /// Moves the deadlines after a renewal. A command that has already got TERM is still ended, because it may have
     /// aborted its work.
     package mutating func leaseRenewed(_ deadlines: CommandDeadlines) {
-        if !isFinal { self.deadlines = deadlines }
+        guard !isFinal else { return }
+        // A revoked command has had its TERM, and may use all of its time.
+        self.deadlines =
+            isRevoked ? CommandDeadlines(terminateAt: deadlines.killAt, killAt: deadlines.killAt) : deadlines
     }
 
     /// The lease ends at that time at the latest. Later renewals are ignored.
@@ -142,10 +156,11 @@ package struct GuardianState: Sendable {
 
     private mutating func handleStop(_ stop: CommandDeadlines) {
         requestStop(stop)
+        requestedKillAt = min(requestedKillAt, stop.killAt)
         // A supervisor has signalled all processes of a partition's worker, so that stop has caused the command's exit.
         if expectsInterruption { awaited = nil }
-        // A revocation has already sent TERM, but its added time must not delay a rebalance or a shutdown.
-        if cause == .revocation, case .terminated(let end) = phase { phase = .terminated(by: min(end, stop.killAt)) }
+        // The added time of a revocation must not delay a rebalance or a shutdown.
+        if isRevoked, case .terminated(let end) = phase { phase = .terminated(by: min(end, stop.killAt)) }
     }
 
     /// Schedules a stop of the command while the lease is still renewed. The command always gets TERM first. Of several
@@ -168,6 +183,9 @@ package struct GuardianState: Sendable {
         case .forever where hasSucceededBeforeAnyStop: awaited = (nameAt: now + grace, giveUpAt: .never)
         default: beginGracePeriod(now: now)
         }
+        // The rest of the work, such as the program behind a wrapper, has not heard of the revocation yet.
+        if hasFinishedRevoked, sendsTerminateFirst { mustAnnounceRevocation = true }
+        hasFailed = status != .exited(0)
     }
 
     /// Whether the run lasts until no process is left in the command's session.
@@ -226,14 +244,21 @@ package struct GuardianState: Sendable {
         phase = sendsTerminateFirst ? .terminateDue(by: end) : .terminated(by: end)
     }
 
-    /// Whether the processes must get TERM because of a revocation. Without TERM, they run on as if nothing had happened.
-    private var mustAnnounceRevocation: Bool { isRevoked && sendsTerminateFirst }
+    /// Passes a revocation on to the processes that the command has left behind. Awaited ones first get the grace period,
+    /// because a compressor only needs a moment to finish.
+    private mutating func announceRevocationAfterExit(now: MonotonicTime) {
+        if let awaited {
+            self.awaited = (nameAt: .never, giveUpAt: min(awaited.giveUpAt, now + grace))
+        } else if hasFailed, hasFinishedRevoked {
+            terminateRevokedProcesses()
+        }
+    }
 
-    /// Sends TERM. KILL follows at the deadline that the renewals move, unless a requested stop is earlier.
-    private mutating func announceRevocation() {
-        guard cause == nil else { return beginEndOfLease() }
-        cause = .revocation
-        phase = .terminateDue(by: stop.killAt)
+    /// Sends TERM. KILL follows at the deadline that the renewals move, unless the runner has requested an earlier one.
+    private mutating func terminateRevokedProcesses() {
+        cutWaitShort(by: .lease)
+        causeOfShortWait = .lease
+        phase = .terminateDue(by: requestedKillAt)
     }
 
     /// The next action, or nil if none is due.
@@ -242,14 +267,23 @@ package struct GuardianState: Sendable {
         case .running:
             if now < nextActionTime { return nil }
             if mustAnnounceRevocation {
-                announceRevocation()
+                mustAnnounceRevocation = false
+                guard cause == nil else {
+                    announceRevocationAfterExit(now: now)
+                    return nextAction(now: now)
+                }
+                return now < endOfRunning ? .terminateCommand : nextAction(now: now)
             } else if let awaited, now < endOfRunning {
                 guard now >= awaited.giveUpAt else {
                     self.awaited?.nameAt = .never
                     return .nameAwaited
                 }
-                cutWaitShort(by: .limit)
-                stopRemainingProcesses(at: now)
+                if isRevoked, sendsTerminateFirst {
+                    terminateRevokedProcesses()
+                } else {
+                    cutWaitShort(by: .limit)
+                    stopRemainingProcesses(at: now)
+                }
             } else if stop.terminateAt < min(deadlines.terminateAt, deadlines.killAt) {
                 cutWaitShort(by: .stop)
                 if cause == nil { cause = .stop }

@@ -178,8 +178,7 @@ package struct RunnerState: Sendable {
         case .ended(let status, .finished): finish(isWaitInterrupted ? .cutShort(.signal) : .ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
         // Without a process ID, the command never started: the guardian always sends `started` before `ended`.
-        case .ended(_, .lease) where commandID == nil, .ended(_, .revocation) where commandID == nil:
-            finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))
+        case .ended(_, .lease) where commandID == nil: finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))
         case .ended(let status, .revocation) where lossDeadline == .never && !isWaitInterrupted:
             finish(.revoked(status, loss?.reason ?? .expiredLocally))
         case .ended(_, .lease), .ended(_, .runner), .ended(_, .revocation): finish(.leaseLost(loss?.reason))

@@ -11,6 +11,9 @@ package struct CleanupTimer: Sendable {
     /// How long a wait lasts after another wait has timed out. It is not zero, because the cluster may have returned
     /// since.
     package static let shortLimit = Nanoseconds.milliseconds(100)
+    /// The shortest timeout of a release during a shutdown. The client waits while other releases succeed, which can take
+    /// longer than one request may.
+    package static let releaseTimeout = Nanoseconds.seconds(60)
     /// How long waits stay short after a timeout. After this time, the timeout says nothing about the cluster any more.
     private static let timeoutValidity = Nanoseconds.seconds(10)
 

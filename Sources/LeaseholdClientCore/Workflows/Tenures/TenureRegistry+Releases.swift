@@ -69,8 +69,7 @@ extension TenureRegistry {
         _ tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime
     ) -> SentRelease? {
         do throws(SubmissionError) {
-            // A stopping client waits while other releases succeed, which can take longer than one request may.
-            let timeout = isStopping ? max(core.configuration.requestTimeout, .seconds(60)) : nil
+            let timeout = isStopping ? max(core.configuration.requestTimeout, CleanupTimer.releaseTimeout) : nil
             let request = try send(tenure, timeout: timeout, waiting: .nobody, &core, now: now)
             return SentRelease(request: request, tenure: tenure)
         } catch {

@@ -37,7 +37,7 @@ def test_rule32_close_ends_the_renewals_of_an_acquired_lease(lab):
     lab.wait_for_claims(0)
     assert lab.end_reasons() == ["expired"]
     lease.check_unusable()
-    assert lease.send("save", content="late").error("lost")["reason"] == "client_stopped"
+    assert lease.send("save", content="late").error("lost")["reason"] == "stopped"
     assert len(driver.messages) == 1, f"not one warning: {driver.messages}"
 
 
@@ -62,7 +62,7 @@ def test_rule32_acquired_lease_of_a_closed_client_is_lost_in_an_outage(lab):
     lease = acquire_and_close(lab, driver, 3000)
     proxy.silence()
     began = time.monotonic()
-    assert lease.send("save", content="cut off").error("lost")["reason"] == "client_stopped"
+    assert lease.send("save", content="cut off").error("lost")["reason"] == "stopped"
     assert time.monotonic() - began < 6, "the save has outlasted the lease"
     wait_for(lambda: not lab.lease()["holders"], TIMEOUT, "the expiration")
     lease.check_unusable()

@@ -131,7 +131,17 @@ def test_rule03_next_holder_follows_a_holder_that_is_killed_in_the_added_time(la
     rival = lab.queue_rival()
     began = revoke(lab, tenure, "8s")
     driver.kill()
-    assert rival.started().started_at - began > 7.9, "the claim has ended before its grace"
+    seconds = rival.started().started_at - began
+    # The guardian of `run` kills the command, and then releases the lease.
+    assert seconds > 7.9 or lab.library.name == "run", "the claim has ended before its grace"
+
+
+def test_rule03_exit_of_the_loss_policy_precedes_a_release_in_the_added_time(lab):
+    """Such a program may work outside its block, as a web server does beside its lifespan handler."""
+    driver = lab.start()
+    revoke(lab, driver.hold(lab.name, ttl=TTL, finish_ms=500, on_loss="exit").started(), "10m")
+    assert driver.process.wait(TIMEOUT) == 79
+    assert lab.lease()["holders"], "the next holder could start before the exit"
 
 
 def test_rule03_revoked_leader_finishes_and_campaigns_again(lab):
@@ -148,6 +158,21 @@ def test_rule03_revoked_partition_finishes_and_saves(lab):
     first = call.started()
     revoke(lab, first, "10m", f"{lab.name}/0")
     assert call.started(2).records == ["checkpoint"] and not first.interruption, "the worker could not finish"
+
+
+@pytest.mark.for_run
+def test_rule03_revoked_registrations_do_not_last_for_the_grace(lab):
+    driver = lab.start()
+    driver.send("partitions", name=lab.name, count=1, ttl_ms=3000).started()
+    if lab.library.name != "run":
+        driver.send("register", name=f"{lab.name}/service", ttl_ms=3000, value="address")
+        lab.wait_for_claims(1, name=f"{lab.name}/service")
+    lab.line.value(None, "pause", f"{lab.name}/")
+    lab.line.value(None, "revoke", "--prefix", f"{lab.name}/", "--force", "--grace", "10m")
+    for name in ("workers", "service", "0"):
+        wait_for(lambda name=name: not lab.lease(f"{lab.name}/{name}")["holders"], TIMEOUT, f"the release of {name}")
+    lab.line.value(None, "resume", f"{lab.name}/")
+    driver.calls[1].started(2)
 
 
 @pytest.mark.for_run
@@ -169,6 +194,8 @@ def test_rule03_lease_without_a_block_gets_the_added_time(lab):
     wait_for(lambda: lease.send("inspect").result()["stopping"], TIMEOUT, "the stop signal", interval=0.1)
     time.sleep(TTL + 1)
     assert lease.send("inspect").result()["is_valid"], "the loss was not postponed"
+    # Whatever its result, an update does not end the added time.
+    lease.send("update", value="finishing").ended()
     lease.send("save", content="checkpoint").result()
     lease.send("release").ended()
     lab.wait_for_claims(0)

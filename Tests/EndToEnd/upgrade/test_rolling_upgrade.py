@@ -97,7 +97,7 @@ class OldClients:
         line.value(None, "release", "asked", "--claim", claim)
 
     def wait_through_a_pause(self, operator):
-        """The old clients do not know pauses. They must keep their places, and read the lease meanwhile."""
+        """The old clients must keep their places, and read the lease meanwhile."""
 
         def waiter_count():
             return self.line.value(None, "get", "paused")["waiter_count"]
@@ -152,10 +152,10 @@ def raise_level(cluster, old, new, clients, target):
     """Completes the upgrade. The old clients keep their leases, and meet the rules of the new level."""
     for node in cluster.nodes.values():
         replace_program(cluster, node, new.binary)
-    assert old.run("acquire", f"{next_version.RESERVED_PREFIX}before")[0] == 0
+    assert old.run("acquire", f"{next_version.RESERVED_PREFIX}before", "--ttl", "1m")[0] == 0
     wait_for(lambda: new.run("node", "raise-level")[0] == 0, 30, "the next level")
     if target == "next":
-        assert "name_invalid" in old.run("acquire", f"{next_version.RESERVED_PREFIX}after")[2]
+        assert "name_invalid" in old.run("acquire", f"{next_version.RESERVED_PREFIX}after", "--ttl", "1m")[2]
     clients.wait_through_a_pause(new)
     cluster.agree(60)
 

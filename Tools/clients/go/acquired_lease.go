@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-const reasonClientStopped = "client_stopped"
+const reasonStopped = "stopped"
 
 // An AcquiredLease is a lease without work. Its owner has to watch for a loss, and to release it.
 type AcquiredLease interface {
 	Lease
 	// Release ends the lease. Stop using the resource first. It fails with [ErrLost] if the lease was lost before, and
 	// later calls return the same. If ctx has ended or the client is closed, it still sends the release, and waits at
-	// most 1 s.
+	// most 1 s. A closed client sends it only until the lease is lost.
 	Release(ctx context.Context) error
 }
 
@@ -22,7 +22,7 @@ type AcquiredLease interface {
 //
 // Close does not release the lease, because the client cannot know whether it is still in use. It closes the channel
 // Stopping, and logs a warning. The lease stays usable for the rest of its validity, and is then lost with the reason
-// "client_stopped". Without a release, the next holder has to wait for the TTL and the lock-delay.
+// "stopped". Without a release, the next holder has to wait for the TTL and the lock-delay.
 func (c *Client) Acquire(ctx context.Context, name string, options AcquireOptions) (AcquiredLease, error) {
 	spec, err := newClaimSpec(Options{
 		TTL: options.TTL, Wait: options.Wait, Capacity: options.Capacity, Value: options.Value, LockDelay: options.LockDelay,
@@ -87,7 +87,7 @@ func (l *acquiredLease) handleClose() bool {
 	if !l.isHeld() {
 		return false
 	}
-	l.giveUp(reasonClientStopped)
+	l.giveUp(reasonStopped)
 	l.client.log.warn("the client was closed, so a lease from Acquire is no longer renewed; call Release when its work "+
 		"has ended, or the next holder has to wait for its TTL", "name", l.Name(), "token", l.token)
 	l.supervisor.interrupt(context.Cause(l.client.open))

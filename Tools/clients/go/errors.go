@@ -117,7 +117,7 @@ type Error struct {
 	Name string
 	// Reason says why a claim has ended, with [ErrLost]. The cluster reports "expired", "revoked",
 	// "transferred", "released", "cancelled" and "restored". The client adds "expired_locally",
-	// "process_paused", "claim_unknown", "unauthorized", "client_stopped" and "hung".
+	// "process_paused", "claim_unknown", "unauthorized", "stopped" and "hung".
 	Reason string
 	// LastAttempt says why the renewals have failed, with the reason "expired_locally". It can be nil.
 	LastAttempt *FailedAttempt
@@ -203,17 +203,17 @@ func endReason(err error) string {
 }
 
 var lossDescriptions = map[string]string{
-	"expired_locally":   "no renewal was confirmed before the TTL had passed",
-	"process_paused":    "the process was paused, and could not renew it in time",
-	"expired":           "the cluster received no renewal before the TTL had passed",
-	"released":          "it was released",
-	reasonRevoked:       "an administrator has revoked it",
-	"transferred":       "its holder gave it up by starting a transfer, whatever the result",
-	"restored":          "the cluster was restored from a backup",
-	"claim_unknown":     "the cluster does not know the claim",
-	"unauthorized":      "this client may no longer hold it",
-	reasonClientStopped: "its client was closed, and no longer renewed it",
-	reasonHung:          "its work has hung beyond its grace or its progress timeout",
+	"expired_locally": "no renewal was confirmed before the TTL had passed",
+	"process_paused":  "the process was paused, and could not renew it in time",
+	"expired":         "the cluster received no renewal before the TTL had passed",
+	"released":        "it was released",
+	reasonRevoked:     "an administrator has revoked it",
+	"transferred":     "its holder gave it up by starting a transfer, whatever the result",
+	"restored":        "the cluster was restored from a backup",
+	"claim_unknown":   "the cluster does not know the claim",
+	"unauthorized":    "this client may no longer hold it",
+	reasonStopped:     "its client was closed, and no longer renewed it",
+	reasonHung:        "its work has hung beyond its grace or its progress timeout",
 }
 
 func lostError(name, reason string) *Error {

@@ -125,17 +125,17 @@ func TestLateRevocationRevivesNoLease(t *testing.T) {
 	})
 }
 
-func TestJobThatReturnsInTheAddedTimeReleasesBeforeItsActionAndFails(t *testing.T) {
+func TestJobThatReturnsInTheAddedTimeGetsItsActionAndFails(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.revokeUntil("x", claimEnd)
-		releasesAtAction := make(chan int, 1)
-		options := JobOptions{OnLoss: LossPolicy{Action: func(*Error) { releasesAtAction <- len(f.received("release")) }}}
+		losses := make(chan *Error, 1)
+		options := JobOptions{OnLoss: LossPolicy{Action: func(loss *Error) { losses <- loss }}}
 		_, err := c.RunJob(t.Context(), "x", Job{OnceFor: "once"}, options, func(ctx context.Context, _ Lease) error {
 			<-ctx.Done()
 			return nil
 		})
 		expect(t, "reason", endReason(err), "revoked")
-		expect(t, "releases before the action", <-releasesAtAction, 1)
+		expect(t, "reason of the action", endReason(<-losses), "revoked")
 		expect(t, "is a success", f.received("release")[0].Succeeded, false)
 	})
 }

@@ -319,7 +319,7 @@ func (l *tenure) showLossLocked(loss *Error) {
 }
 
 func (l *tenure) logLoss(loss *Error) {
-	if loss.Reason == reasonClientStopped {
+	if loss.Reason == reasonStopped {
 		return // Close has already warned of it.
 	}
 	l.client.log.warn("lost a lease", "name", l.claim.Name, "token", l.token, "reason", loss.Reason, "error", loss)

@@ -145,11 +145,9 @@ func (c *Client) runTenure(ctx context.Context, names []string, spec *claimSpec,
 func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool) (loss *Error) {
 	c, patience := s.client, s.client.config.RequestTimeout
 	var successTimeout time.Duration
-	isReturnInTime := true
 	for _, lease := range s.leases {
 		patience = min(patience, lease.ValidFor())
 		successTimeout = min(maxSuccessTimeout, lease.ValidFor())
-		isReturnInTime = isReturnInTime && lease.err() == nil
 		loss = cmp.Or(loss, lease.end("released", false))
 	}
 	// This reaches the goroutines that the work has left behind.
@@ -166,11 +164,7 @@ func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool
 		if s.spec.Capacity != Unlimited {
 			deadline = time.Now().Add(max(patience, report.minTimeout))
 		}
-		// Work that has returned within its added time releases first, because the action may end the process, and the
-		// next holder would then wait for the whole grace of the revocation.
-		if !isReturnInTime {
-			s.applyImmediatePolicy(loss)
-		}
+		s.applyImmediatePolicy(loss)
 		defer func() { s.applyImmediatePolicy(loss) }() // A release can reveal a loss.
 	}
 	releases := make([]*cleanup, len(s.leases))

@@ -27,7 +27,7 @@ class CoreTests(WorldTest):
         self.close_client()
         self.close_client()
         self.world.run(20, lambda: self.lease.loss)
-        self.assertEqual((self.world.now, self.lease.loss.reason), (valid_until, "client_stopped"))
+        self.assertEqual((self.world.now, self.lease.loss.reason), (valid_until, "stopped"))
         self.assertEqual((self.sent("renew"), self.sent("release"), self.world.losses), ([], [], []))
         ((_, warning),) = self.world.warnings
         self.assertRegex(warning, '"a".*release')
@@ -38,7 +38,7 @@ class CoreTests(WorldTest):
         self.world.run(6)
         self.close_client()
         self.world.run(20)
-        self.assertEqual((self.lease.loss.reason, len(self.world.warnings)), ("client_stopped", 1))
+        self.assertEqual((self.lease.loss.reason, len(self.world.warnings)), ("stopped", 1))
 
     def test_revoked_lease_is_not_released_under_its_work(self) -> None:
         self.world.cluster.revoke_with_grace("a", 0)

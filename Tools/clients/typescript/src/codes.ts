@@ -66,7 +66,7 @@ export type LossReason =
   | "expired_locally"
   | "process_paused"
   | "hung"
-  | "client_stopped"
+  | "stopped"
   | "expired"
   | "released"
   | "cancelled"

@@ -56,7 +56,7 @@ const LOSS_EXPLANATIONS = new Map([
   ["expired_locally", "no renewal was confirmed before the TTL had passed"],
   ["process_paused", "the process was paused or its event loop was blocked, so it was not renewed in time"],
   ["hung", "its work has hung: it made no progress in time, or has outlasted its grace"],
-  ["client_stopped", "the client was closed, so it was no longer renewed"],
+  ["stopped", "the client was closed, so it was no longer renewed"],
   ["expired", "the cluster received no renewal before the TTL had passed"],
   ["released", "it was released"],
   ["revoked", "an administrator has revoked it"],

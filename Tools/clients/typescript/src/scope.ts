@@ -220,6 +220,7 @@ export class Scope {
   async release(use: Use = "used"): Promise<boolean> {
     const { clock, requests } = this.#session;
     this.#finish();
+    this.#reportPostponedLosses();
     let deadline = clock.now() + requests.timeoutMs;
     if (use === "succeeded") {
       const validUntil = Math.min(...this.#tenures.map((tenure) => tenure.validity.until));
@@ -234,11 +235,10 @@ export class Scope {
     if (!isBrief()) await waitFor(clock, done, deadline, this.#cancellation);
     if (isConfirmed === undefined && isBrief()) await waitFor(clock, done, clock.now() + CLEANUP_WAIT_MS);
     this.#endWork();
-    this.#reportPostponedLosses();
     return isConfirmed ?? false;
   }
 
-  /** This follows the release, because a loss policy can end the process, and the next holder would have to wait. */
+  /** This precedes the release, because a program whose loss policy exits may also work outside its block. */
   #reportPostponedLosses(): void {
     for (const tenure of this.#tenures) {
       const { postponedLoss, loss } = tenure;
@@ -261,7 +261,7 @@ export class Scope {
     // An expiry during a slow release takes nothing from the work.
     const isExpiry = reason === "expired" || reason === "claim_unknown";
     const isLate = isExpiry && this.#session.clock.now() >= tenure.validity.until;
-    const revealsLoss = reason && !isLate && !transfer && !this.loss && !tenure.postponedLoss;
+    const revealsLoss = reason && !isLate && !transfer && !this.loss;
     if (!revealsLoss) return false;
     const loss = new LeaseLostError(tenure.claim.name, reason);
     this.#recordLoss(loss);
@@ -307,7 +307,7 @@ export class Scope {
   #endRenewalsAtClose(reason: unknown): void {
     for (const tenure of this.#tenures.filter((each) => each.isHeld())) {
       const { name } = tenure.claim;
-      tenure.giveUp("client_stopped");
+      tenure.giveUp("stopped");
       const text =
         `the client was closed while it holds ${name} from acquire; the lease is no longer renewed, and stays held ` +
         "until it expires; call release() when the work has stopped";
@@ -392,7 +392,7 @@ export class Scope {
     this.#session.renewer.remove(tenure);
     this.#recordLoss(loss);
     // `close` has already warned of this loss.
-    if (loss.reason !== "client_stopped") this.#session.warn("lost", loss.leaseName, "", loss);
+    if (loss.reason !== "stopped") this.#session.warn("lost", loss.leaseName, "", loss);
   }
 
   /** Interrupts the work at the first loss, and then applies or schedules the loss policy (rule 29). */

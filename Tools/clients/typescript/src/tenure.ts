@@ -74,7 +74,7 @@ export class Tenure implements Renewable {
   #finishedAs: LossReason | undefined;
   #isOverdue = false;
   /** Set when the renewals end before the loss. */
-  #givenUpAs: "hung" | "client_stopped" | undefined;
+  #givenUpAs: "hung" | "stopped" | undefined;
   #cancelTimer: Cancel = doNothing;
   #requests: AbortController | undefined;
   /** Set once the interrupted work has begun its one exempt save. */
@@ -149,7 +149,7 @@ export class Tenure implements Renewable {
   }
 
   /** Ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends. */
-  giveUp(reason: "hung" | "client_stopped"): void {
+  giveUp(reason: "hung" | "stopped"): void {
     this.#givenUpAs = reason;
     this.#endStandIn();
     this.#exemptSave?.abort(this.interruption);

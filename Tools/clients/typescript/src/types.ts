@@ -251,7 +251,7 @@ export interface Partition extends Lease {
 
 /**
  * A lease from `acquire`. It is renewed until `release`, or until the client closes. After `close`, it stays usable
- * until its validity ends, and is then lost as `client_stopped`.
+ * until its validity ends, and is then lost as `stopped`.
  */
 export interface AcquiredLease extends Lease {
   /** Aborts both signals, and releases the lease. Call it after a loss too. It can be repeated, and never rejects. */

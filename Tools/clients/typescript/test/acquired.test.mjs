@@ -48,5 +48,5 @@ test("after close, an acquired lease keeps no process alive, and is lost silentl
   await clock.advance(2499);
   assert.deepEqual([lease.validForMs, count(sent, "renew-batch"), clock.foreground.size], [1, 1, 0]);
   await clock.advance(1);
-  assert.deepEqual([lease.signal.reason.reason, warnings.length], ["client_stopped", 1]);
+  assert.deepEqual([lease.signal.reason.reason, warnings.length], ["stopped", 1]);
 });

@@ -6,6 +6,8 @@ import Synchronization
 let tasks = Mutex<[Int: Task<Void, Never>]>([:])
 /// The latest lease of each command, also after its end.
 let latestLeases = Mutex<[Int: Lease]>([:])
+let hasAcquired = Atomic(false)
+let wasClosedByCommand = Atomic(false)
 
 extension Command {
     /// Runs the command in a new task, and writes its `done` event.
@@ -77,6 +79,7 @@ extension Command {
             let lease =
                 try await usesDefaults ? client.acquire(name, wait: wait) : client.acquire(name, ttl: ttl, wait: wait)
             latestLeases.withLock { $0[id] = lease }
+            hasAcquired.store(true, ordering: .relaxed)
             return ["token": "\(lease.token)"]
         case "release": try await lease().release()
         case "transfer": try await lease().transfer(to: .init(claim ?? "") ?? .init(rawValue: 0))
@@ -95,7 +98,9 @@ extension Command {
             }
         case "stall": try work().orders.continuation.yield(.stall)
         case "recover": Work.recovered.withLock { _ = $0.insert(target ?? 0) }
-        case "close": await client.close()
+        case "close":
+            wasClosedByCommand.store(true, ordering: .relaxed)
+            await client.close()
         case "register" where usesDefaults:
             try await client.register(name, value: value) { try await Work(self, [], registration: $0).run() }
         case "register":

@@ -28,6 +28,11 @@ do {
         work.orders.continuation.finish()
     }
     for task in remaining { await task.value }
+    // The lease of an `acquire` stays a target after `close`.
+    if hasAcquired.load(ordering: .relaxed), wasClosedByCommand.load(ordering: .relaxed) {
+        signal(SIGTERM) { _ in _exit(0) }
+        try await Task.sleep(for: .seconds(3_600))
+    }
     if !log.blocks { await client.flushEvents() }
     // `exit` would wait for the lock of standard input.
     _exit(0)

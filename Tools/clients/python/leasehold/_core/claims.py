@@ -145,7 +145,7 @@ class ClaimTable:
             error, ticket = ending.error(claim.options.name), claim.early_loss_ticket
             if ticket is not None:
                 self._effects.append(Completed(ticket, error=error))
-            elif ending.reason == "client_stopped":
+            elif ending.reason == "stopped":
                 # The warning of `close` has announced this loss.
                 self._effects.append(Changed(claim.context))
             else:

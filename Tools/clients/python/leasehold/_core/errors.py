@@ -39,7 +39,7 @@ _LOSS_REASONS = {
     "restored": "the cluster was restored from a backup",
     "claim_unknown": "the cluster does not know the claim",
     "unauthorized": "this client may no longer hold it",
-    "client_stopped": "its client was closed, so it was no longer renewed",
+    "stopped": "its client was closed, so it was no longer renewed",
     "forked": "it belongs to the parent process, and a forked process cannot use it",
     "dropped": "the result of client.lease() was discarded before its block ended",
     "internal": "the client has failed; see its log",

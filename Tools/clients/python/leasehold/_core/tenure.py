@@ -86,7 +86,7 @@ class Tenure:
         if self.postponed_loss is not None:
             return self.postponed_loss
         if self.has_outlived_client:
-            return Ending("client_stopped", True)
+            return Ending("stopped", True)
         # A running client makes an attempt in each fifth of the TTL.
         if max(now - self._active_at, self._longest_gap) >= self._ttl / 2:
             return Ending("process_paused", True)

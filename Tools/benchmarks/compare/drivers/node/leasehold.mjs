@@ -4,7 +4,8 @@ const client = new Client();
 const work = () => {};
 const lock = (name) => () => client.withLease(name, { waitMs: Number.POSITIVE_INFINITY }, work);
 
-export const close = () => client.close();
+// Unlike `close`, this releases the leases from `acquire`.
+export const close = () => client[Symbol.asyncDispose]();
 
 export const calls = {
   lock,

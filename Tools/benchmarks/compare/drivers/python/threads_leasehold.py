@@ -6,7 +6,11 @@ import leasehold
 from threads_driver import Operation
 
 client = leasehold.Client()
-close = client.close
+
+
+def close() -> None:
+    with client:
+        pass  # Unlike `close`, the end of this block releases the leases from `acquire`.
 
 
 def prepare(call: str, name: str, size: int) -> Operation:

@@ -13,14 +13,14 @@ import Leasehold
     static func main() async throws {
         let client = try LeaseClient.fromEnvironment()
         var operations: [Operation] = []
-        // The SDK warns about a lease that is dropped while it is held.
-        var earlierOperations: [Operation] = []
+        var leases: [Lease] = []
         var callCount = 0
         while let words = readLine()?.split(separator: " ").map(String.init) {
             if words[0] == "prepare", let size = Int(words[2]) {
-                earlierOperations += operations
                 operations = []
-                for name in words[3...] { operations.append(try await prepare(words[1], name, size, client)) }
+                for name in words[3...] {
+                    operations.append(try await prepare(words[1], name, size, client, holding: &leases))
+                }
             } else if words[0] == "measure", let seconds = Double(words[1]) {
                 let began = ContinuousClock.now
                 let count = try await measure(operations, from: callCount, until: began + .seconds(seconds))
@@ -31,8 +31,8 @@ import Leasehold
                 throw Failure(message: "unknown request: \(words)")
             }
         }
+        for lease in leases { try await lease.release() }
         await client.close()
-        withExtendedLifetime((operations, earlierOperations)) {}
     }
 
     /// Returns the number of calls.
@@ -56,16 +56,20 @@ import Leasehold
         }
     }
 
-    static func prepare(_ call: String, _ name: String, _ size: Int, _ client: LeaseClient) async throws -> Operation {
+    static func prepare(
+        _ call: String, _ name: String, _ size: Int, _ client: LeaseClient, holding held: inout [Lease]
+    ) async throws -> Operation {
         switch call {
         case "lock", "queue":
             return { _ in try await client.withLease(name, wait: .forever) { _ in } }
         case "save":
             let lease = try await client.acquire(name)
+            held.append(lease)
             let content = [UInt8](repeating: UInt8(ascii: "x"), count: size)
             return { _ in _ = try await lease.save(content) }
         case "check":
             let lease = try await client.acquire(name)
+            held.append(lease)
             return { _ in _ = try await client.check(name, token: lease.token) }
         case "job":
             return { number in

@@ -75,7 +75,7 @@ final class SimulatedGuardian: SimulatedProcess {
         if !runner.isUp { state.runnerExited(now: now) }
         if hasReported { return finish(runner, world) }
         guard let command else {
-            guard state.nextAction(now: now) == nil else { return finish(runner, world) }
+            guard !state.isRevoked, state.nextAction(now: now) == nil else { return finish(runner, world) }
             command = runner.startCommand(world)
             if hasEarlySignal { command?.terminate(world) }
             return runner.messages.append(.started(1))
@@ -84,6 +84,7 @@ final class SimulatedGuardian: SimulatedProcess {
         switch state.nextAction(now: now) {
         case .terminateCommand: command.terminateOwnProcess(world)
         case .terminate: command.terminate(world)
+        case .findOtherProcesses: if command.hasWorker || command.hasDaemon { state.otherProcessesFound() }
         case .kill: command.kill(world)
         case .report, .nameAwaited, nil: break
         }

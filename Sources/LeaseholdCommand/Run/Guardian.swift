@@ -107,7 +107,7 @@ struct Guardian: ~Copyable {
         receiveMessages()
         try CurrentProcess.resume(at: state.nextActionTime)
         // The lease may have expired while this process was starting.
-        guard state.nextAction(now: SystemClocks.monotonic) == nil else {
+        guard !state.isRevoked, state.nextAction(now: SystemClocks.monotonic) == nil else {
             return .ended(.forciblyKilled, state.cause ?? .lease)
         }
         do throws(SystemError) { try start() } catch { return .executionFailed(errno: error.code.rawValue) }
@@ -164,6 +164,14 @@ struct Guardian: ~Copyable {
     private borrowing func isAwaited(_ process: ProcessTable.Entry) -> Bool {
         let isOrphanedSleep = process.parent == CurrentProcess.id && process.readName() == "sleep"
         return process.id != signalProbeID && !isOrphanedSleep
+    }
+
+    /// Whether the command may have a process beside its own.
+    private var mayHaveOtherProcesses: Bool {
+        guard Descendants.canBeSupervised else { return true }
+        let table = ProcessTable.ownTree()
+        let others = table.descendants(of: CurrentProcess.id).filter { $0.id != command.id && $0.id != signalProbeID }
+        return !table.isComplete || others.contains { !$0.isZombie }
     }
 
     /// Without a subreaper, the processes that outlast the command do not become children of this process.
@@ -339,14 +347,15 @@ struct Guardian: ~Copyable {
                 canName ? describe(ProcessTable.ownTree().descendants(of: CurrentProcess.id)) : ["all processes"]
         }
         switch order {
-        case .terminateCommand: forward(.terminate)
         // A stopped process cannot react to TERM before it continues.
+        case .terminateCommand: for signal in [Signal.terminate, .continue] { forward(signal) }
         case .terminate: Descendants.send([.terminate, .continue], group: command.id, in: .ownTree())
         case .kill:
             // The lease is about to end, and finding all descendants takes long if there are thousands of processes.
             // The process group ID can be reused once the command has been reaped.
             if status == nil { command.send(.kill) }
             Descendants.send([.kill], group: command.id, in: .ownTree())
+        case .findOtherProcesses: if mayHaveOtherProcesses { state.otherProcessesFound() }
         case .nameAwaited: nameAwaitedProcesses()
         case .report: Runner.reportSurvivingProcesses(Descendants.send([], group: command.id) ?? 0)
         }

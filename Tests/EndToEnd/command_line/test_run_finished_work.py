@@ -235,6 +235,18 @@ def test_revoked_command_saves_only_if_its_compressor_finishes(line, tmp_path, r
     assert not line.value(None, "get", tmp_path.name)["holders"]
 
 
+@pytest.mark.nightly
+def test_step_that_outlasts_the_grace_of_a_revocation_gets_sigterm_before_sigkill(line, tmp_path):
+    step = f"""sh -c 'trap "touch terminated; exit 1" TERM; echo started; {WAIT}'"""
+    runner = start(line, tmp_path, "--record", "--ttl", "4s", script=f'trap : TERM; {step}; printf new > "$LEASE_RECORD"')
+    runner.stdout.readline()
+    line.value(None, "revoke", tmp_path.name, "--grace", "8s")
+    with pytest.raises(subprocess.TimeoutExpired):
+        runner.wait(4)
+    assert runner.wait(30) == 79
+    assert (tmp_path / "terminated").exists() and record_of(line, tmp_path.name) is None
+
+
 def test_revoked_command_that_gets_no_sigterm_can_finish_and_save(line, tmp_path):
     script = f'trap "touch terminated" TERM; echo started; {WAIT}; printf new > "$LEASE_RECORD"'
     runner = start(line, tmp_path, *JOB, "--ttl", "2s", "--on-lost", "kill", script=script)

@@ -23,10 +23,28 @@ final class RevokedCommandTests: XCTestCase {
     func testOnlyTheCommandGetsTermAndRenewalsPostponeKill() {
         var state = revokedGuardian()
         XCTAssertEqual(state.nextAction(now: at(0)), .terminateCommand)
-        XCTAssertEqual(state.nextActionTime, at(2_000))
-        state.handleMessage(.revoked(Fixtures.deadlines(2_900, 3_000)))
+        XCTAssertEqual(state.nextActionTime, at(1_900))
+        state.handleMessage(.revoked(Fixtures.deadlines(2_800, 3_000)))
+        XCTAssertEqual(state.nextAction(now: at(2_800)), .findOtherProcesses)
+        XCTAssertEqual(state.nextAction(now: at(2_900)), .findOtherProcesses)
         XCTAssertNil(state.nextAction(now: at(2_999)))
         XCTAssertEqual(state.nextAction(now: at(3_000)), .kill)
+    }
+
+    func testOtherProcessesGetTermBeforeKillAndNothingIsSaved() {
+        var state = revokedGuardian()
+        XCTAssertEqual(state.nextAction(now: at(0)), .terminateCommand)
+        XCTAssertEqual(state.nextAction(now: at(1_900)), .findOtherProcesses)
+        state.otherProcessesFound()
+        XCTAssertEqual(state.nextAction(now: at(1_900)), .terminate)
+        state.commandExited(.exited(0), now: at(1_950))
+        XCTAssertEqual(state.finalMessage(.exited(0)), .ended(.exited(0), .lease))
+    }
+
+    func testSignalLimitsTheTimeOfRemainingProcessesToTheGracePeriod() {
+        var state = guardianOfWrappedProgram()
+        state.commandInterrupted(now: at(500))
+        XCTAssertEqual(state.nextActionTime, at(600))
     }
 
     /// The command is a wrapper that dies of TERM.

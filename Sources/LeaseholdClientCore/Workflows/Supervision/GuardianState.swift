@@ -14,7 +14,8 @@ package import LeaseholdBase
 /// run fails (trap 60). Daemons have left the session, and are not part of the work.
 ///
 /// In the added time of a revocation, only the command's own process gets TERM, so that it can end its pipelines in order.
-/// The guardian stays in `running`, and sends KILL at the deadline that the renewals move.
+/// The guardian stays in `running`, and the renewals move its deadlines. At the deadline for TERM, the other processes get
+/// their TERM as for any lease that ends. A command without other processes may use the time until KILL.
 package struct GuardianState: Sendable {
     /// What to do with the processes.
     package enum Action: Hashable, Sendable {
@@ -28,6 +29,8 @@ package struct GuardianState: Sendable {
         case report
         /// Name, once, the processes that are still awaited after the grace period.
         case nameAwaited
+        /// Call ``GuardianState/otherProcessesFound()`` if the command has any process beside its own.
+        case findOtherProcesses
     }
 
     /// Why the processes are ended.
@@ -89,7 +92,9 @@ package struct GuardianState: Sendable {
     /// Whether the runner has announced the end of the lease. Renewals no longer postpone the deadlines after that.
     private var isFinal = false
     /// Whether a revocation has given the command added time.
-    private var isRevoked = false
+    package private(set) var isRevoked = false
+    /// When to look again for other processes of a revoked command.
+    private var nextSearch = MonotonicTime.zero
     /// Whether the processes have yet to learn of that revocation. Without TERM, they never do.
     private var mustAnnounceRevocation = false
     /// Whether the command has exited by itself after that revocation.
@@ -110,6 +115,8 @@ package struct GuardianState: Sendable {
     /// The shortest and the longest pause between two rounds of KILL. KILL is repeated because new processes may have
     /// started during the previous round.
     private static var pauseRange: ClosedRange<Nanoseconds> { .milliseconds(1)...(.milliseconds(100)) }
+    /// How often to look for other processes of a revoked command, from its deadline for TERM on.
+    private static var searchInterval: Nanoseconds { .milliseconds(100) }
 
     /// Starts with the deadlines of the granted lease.
     /// - Parameters:
@@ -141,10 +148,7 @@ package struct GuardianState: Sendable {
     /// Moves the deadlines after a renewal. A command that has already got TERM is still ended, because it may have
     /// aborted its work.
     package mutating func leaseRenewed(_ deadlines: CommandDeadlines) {
-        guard !isFinal else { return }
-        // A revoked command has had its TERM, and may use all of its time.
-        self.deadlines =
-            isRevoked ? CommandDeadlines(terminateAt: deadlines.killAt, killAt: deadlines.killAt) : deadlines
+        if !isFinal { self.deadlines = deadlines }
     }
 
     /// The lease ends at that time at the latest. Later renewals are ignored.
@@ -159,9 +163,17 @@ package struct GuardianState: Sendable {
         requestedKillAt = min(requestedKillAt, stop.killAt)
         // A supervisor has signalled all processes of a partition's worker, so that stop has caused the command's exit.
         if expectsInterruption { awaited = nil }
-        // The added time of a revocation must not delay a rebalance or a shutdown.
-        if isRevoked, case .terminated(let end) = phase { phase = .terminated(by: min(end, stop.killAt)) }
+        shortenAddedTime(to: stop.killAt)
     }
+
+    /// The added time of a revocation must not delay a rebalance or a shutdown.
+    private mutating func shortenAddedTime(to killAt: MonotonicTime) {
+        if isRevoked, case .terminated(let end) = phase { phase = .terminated(by: min(end, killAt)) }
+    }
+
+    /// Records that a revoked command has other processes at its deadline for TERM. They have had no TERM yet, and some need
+    /// it: the client of a container passes on TERM, but cannot pass on KILL.
+    package mutating func otherProcessesFound() { beginEndOfLease() }
 
     /// Schedules a stop of the command while the lease is still renewed. The command always gets TERM first. Of several
     /// requests, the one with the earliest TERM applies.
@@ -201,7 +213,9 @@ package struct GuardianState: Sendable {
     package mutating func commandInterrupted(now: MonotonicTime) {
         isInterrupted = true
         if expectsInterruption { awaited = nil } else { cutWaitShort(by: .signal) }
-        if cause == .finished { stopRemainingProcesses(at: now) }
+        guard cause == .finished else { return }
+        stopRemainingProcesses(at: now)
+        shortenAddedTime(to: now + grace)
     }
 
     /// Records that a signal has asked the guardian itself to end. That alone ends nothing.
@@ -273,6 +287,9 @@ package struct GuardianState: Sendable {
                     return nextAction(now: now)
                 }
                 return now < endOfRunning ? .terminateCommand : nextAction(now: now)
+            } else if isCommandFinishing, now < endOfRunning {
+                nextSearch = now + Self.searchInterval
+                return .findOtherProcesses
             } else if let awaited, now < endOfRunning {
                 guard now >= awaited.giveUpAt else {
                     self.awaited?.nameAt = .never
@@ -284,7 +301,7 @@ package struct GuardianState: Sendable {
                     cutWaitShort(by: .limit)
                     stopRemainingProcesses(at: now)
                 }
-            } else if stop.terminateAt < min(deadlines.terminateAt, deadlines.killAt) {
+            } else if stop.terminateAt < endOfLease {
                 cutWaitShort(by: .stop)
                 if cause == nil { cause = .stop }
                 if cause == .finished, stop.terminateAt < endOfWait { causeOfShortWait = .stop }
@@ -311,8 +328,16 @@ package struct GuardianState: Sendable {
         }
     }
 
+    /// Whether the command's own process still runs in the added time of a revocation.
+    private var isCommandFinishing: Bool { isRevoked && cause == nil }
+
+    /// When the lease ends the processes.
+    private var endOfLease: MonotonicTime {
+        isCommandFinishing ? deadlines.killAt : min(deadlines.terminateAt, deadlines.killAt)
+    }
+
     /// When the lease or a requested stop ends the processes.
-    private var endOfRunning: MonotonicTime { min(deadlines.terminateAt, deadlines.killAt, stop.terminateAt) }
+    private var endOfRunning: MonotonicTime { min(endOfLease, stop.terminateAt) }
 
     /// The message for the runner, once all processes of a command with this status have ended.
     package func finalMessage(_ status: ExitStatus) -> GuardianMessage {
@@ -324,6 +349,7 @@ package struct GuardianState: Sendable {
     package var nextActionTime: MonotonicTime {
         switch phase {
         case .running where mustAnnounceRevocation: .zero
+        case .running where isCommandFinishing: min(endOfRunning, max(deadlines.terminateAt, nextSearch))
         case .running: min(endOfRunning, awaited?.nameAt ?? .never, awaited?.giveUpAt ?? .never)
         case .terminateDue: .zero
         case .terminated(let end): min(end, deadlines.killAt)

@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import signal
+import sys
 import time
 
 import pytest
@@ -100,6 +101,13 @@ def check_handover(holder, rival):
 def test_step_longer_than_the_ttl_keeps_the_lease(lab, verb):
     Program(lab, verb=verb, steps=1, stepSeconds=TTL + 0.5).check_succeeded()
     assert lab.end_reasons() == ["released"]
+
+
+@nightly
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces ulimit -v")
+def test_thread_starts_in_a_limited_address_space(lab):
+    prefix = ["sh", "-c", 'ulimit -v 1200000 && exec "$@"', "sh"]
+    Program(lab, prefix=prefix, steps=1, stepSeconds=TTL + 1).check_succeeded()
 
 
 @nightly

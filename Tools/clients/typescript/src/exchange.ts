@@ -42,6 +42,8 @@ export interface ExchangeOptions<T> {
    */
   readonly onOverload?: ((delayMs: number) => boolean) | undefined;
   readonly deadline: number;
+  /** Returns a time that replaces the deadline if it is later. That time can move while the request runs. */
+  readonly extendedDeadline?: (() => number) | undefined;
   /** After how long without a response the next attempt starts. */
   readonly silenceMs: number;
   /** Marks a renewal, which waits for a node for at least this time (rule 5). */
@@ -119,10 +121,13 @@ export class Exchange<T> {
     if (!signal?.aborted) this.#startAttempt();
   }
 
+  get #deadline(): number {
+    return Math.max(this.#options.deadline, this.#options.extendedDeadline?.() ?? -Infinity);
+  }
+
   #schedule(at: number, action = () => this.#startAttempt()): void {
-    const { deadline, isBackground } = this.#options;
     this.#cancelTimer();
-    this.#cancelTimer = this.#network.clock.at(Math.min(at, deadline), action, isBackground);
+    this.#cancelTimer = this.#network.clock.at(Math.min(at, this.#deadline), action, this.#options.isBackground);
   }
 
   /** Starts the second attempt before the silence has passed, if the round trips and the budget allow it. */
@@ -131,7 +136,7 @@ export class Exchange<T> {
     const usualAt = sentAt + silenceMs;
     const at = sentAt + earlyAttempts.firstSilenceMs(silenceMs);
     const hasLoneEndpoint = endpoints.some(({ pool }) => pool > 0);
-    if (hasLoneEndpoint || at >= Math.min(usualAt, this.#options.deadline)) return;
+    if (hasLoneEndpoint || at >= Math.min(usualAt, this.#deadline)) return;
     this.#schedule(at, () => (earlyAttempts.spend() ? this.#startAttempt(true) : this.#schedule(usualAt)));
   }
 
@@ -156,7 +161,7 @@ export class Exchange<T> {
         // A NAT gateway may have forgotten all connections. There is no time to try each one.
         for (const index of endpoints.keys()) this.#suspects.add(index);
       }
-      const wasPaused = sentAt - this.#options.deadline >= PAUSE_THRESHOLD_MS;
+      const wasPaused = sentAt - this.#deadline >= PAUSE_THRESHOLD_MS;
       const { address } = previous.endpoint;
       const error = wasPaused && !this.#failures.mostTelling ? pauseError(address) : silenceError(address);
       this.#record(previous, error, sentAt - previous.sentAt < REFUSAL_MS);
@@ -164,14 +169,14 @@ export class Exchange<T> {
     const isFirst = this.#lastIndex === undefined;
     const index = this.#lastIndex === undefined ? cluster.preferred : (this.#lastIndex + 1) % endpoints.length;
     const endpoint = endpoints[index];
-    if (!endpoint || sentAt >= this.#options.deadline) {
+    if (!endpoint || sentAt >= this.#deadline) {
       this.#fail(this.#explain());
       return;
     }
     const isRefusing = this.#failures.count("no_quorum") + this.#failures.count("not_ready") > 0;
-    if (isRefusing && this.#options.isChange && sentAt + REFUSAL_MS > this.#options.deadline) {
+    if (isRefusing && this.#options.isChange && sentAt + REFUSAL_MS > this.#deadline) {
       // The refusal of a further attempt could come after the deadline, and the outcome would be unknown.
-      this.#schedule(this.#options.deadline);
+      this.#schedule(this.#deadline);
       return;
     }
     this.#lastIndex = index;
@@ -188,8 +193,8 @@ export class Exchange<T> {
     // Backs off once each further attempt would close another one. The nodes may be slow because of handshakes.
     const doublings = this.#silentAttempts + 2 - MAX_ATTEMPTS_IN_FLIGHT;
     const silenceMs = silenceBackoff(doublings, this.#options.silenceMs, this.#options.ttlMs);
-    const { deadline, holdMs = 0 } = this.#options;
-    const patienceMs = Math.min(this.#options.patienceMs ?? 0, (deadline - sentAt) / 2);
+    const { holdMs = 0 } = this.#options;
+    const patienceMs = Math.min(this.#options.patienceMs ?? 0, (this.#deadline - sentAt) / 2);
     try {
       const flight = { attempt: endpoint.send(this.#options.message(isFirst)), endpoint, index, sentAt };
       this.#latest = flight;
@@ -199,7 +204,7 @@ export class Exchange<T> {
       const handle = (response: Response) => this.#land(flight) && this.#handleResponse(flight, response);
       const handleLater = (response: Response) =>
         clock.at(clock.now() + EARLY_ANSWER_DELAY_MS, () => handle(response), this.#options.isBackground);
-      const hasTime = () => clock.now() + 2 * EARLY_ANSWER_DELAY_MS < this.#options.deadline;
+      const hasTime = () => clock.now() + 2 * EARLY_ANSWER_DELAY_MS < this.#deadline;
       flight.attempt.response.then(
         (response) => (isEarly && hasTime() ? handleLater(response) : handle(response)),
         (error) => this.#land(flight) && this.#handleFailure(flight, error),
@@ -221,10 +226,10 @@ export class Exchange<T> {
 
   /** Returns until when an attempt may stay open. With a TTL of 15 s, both kinds of request allow 7.5 s. */
   #openUntil({ sentAt }: Flight): number {
-    const { deadline, patienceMs, silenceMs } = this.#options;
+    const { patienceMs, silenceMs } = this.#options;
     if (patienceMs !== undefined) return sentAt + 2.5 * patienceMs;
     // The connection may be dead, so a new one needs a part of the timeout.
-    return sentAt + Math.min(7.5 * silenceMs, 0.75 * (deadline - sentAt));
+    return sentAt + Math.min(7.5 * silenceMs, 0.75 * (this.#deadline - sentAt));
   }
 
   /** Closing the connection of such an attempt would cost a slow node another handshake. */

@@ -45,11 +45,13 @@ export class HeldLease implements Lease {
   }
 
   get isLost(): boolean {
+    this.#scope.noticeLosses();
     if (this.#tenure.interruption) return true;
     return !this.#tenure.isHeld() && this.#tenure.loss !== undefined;
   }
 
   get validForMs(): number {
+    this.#scope.noticeLosses();
     const isUsable = this.#tenure.isHeld() && !this.#tenure.interruption;
     return isUsable ? Math.max(0, this.#tenure.validity.until - this.#requests.clock.now()) : 0;
   }

@@ -39,7 +39,14 @@ export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadli
 
 type ProbeOptions = Pick<
   Request<unknown>,
-  "deadline" | "signal" | "silenceMs" | "allowsEarlyAttempt" | "ttlMs" | "isBackground" | "beforeAttempt"
+  | "deadline"
+  | "extendedDeadline"
+  | "signal"
+  | "silenceMs"
+  | "allowsEarlyAttempt"
+  | "ttlMs"
+  | "isBackground"
+  | "beforeAttempt"
 >;
 
 /** Sends requests, so that each change takes effect at most once and an unknown outcome stays unknown (rule 10). */
@@ -72,7 +79,8 @@ export class Requests implements Network {
   async send<T>(request: Request<T>): Promise<Answer<T>> {
     const deadline = request.deadline ?? this.clock.now() + this.timeoutMs;
     const lane = this.#lanes[request.lane ?? "calls"];
-    const turn = lane?.enter(deadline, request.signal, request.isBackground);
+    // A deadline that can move is checked after the turn has come. The requests ahead have deadlines of their own.
+    const turn = lane?.enter(request.extendedDeadline ? Infinity : deadline, request.signal, request.isBackground);
     if (turn) await turn;
     try {
       if (this.mayChangeCluster()) this.cluster.adoptReplacement(this.clock.now());
@@ -110,8 +118,9 @@ export class Requests implements Network {
   }
 
   async #change<T>(request: Request<T>, deadline: number, isRenumbered = false): Promise<Answer<T>> {
-    const { signal, silenceMs, allowsEarlyAttempt, isBackground, beforeAttempt, undo, series } = request;
-    const probeOptions = { deadline, signal, silenceMs, isBackground, beforeAttempt };
+    const { extendedDeadline, signal, silenceMs, allowsEarlyAttempt, isBackground, beforeAttempt, undo, series } =
+      request;
+    const probeOptions = { deadline, extendedDeadline, signal, silenceMs, isBackground, beforeAttempt };
     if (request.path === "acquire" && !this.#survey.hasPassed) {
       // An ordinary request comes first, so that an outage or a wrong setting has its usual error.
       return this.#change(request, await this.#survey.pass(() => this.#findLeader(probeOptions), deadline, signal));
@@ -180,6 +189,7 @@ export class Requests implements Network {
     return new Exchange(this, {
       message,
       deadline,
+      extendedDeadline: request.extendedDeadline,
       silenceMs: Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4)),
       isChange: request.change !== undefined,
       parse: request.parse,

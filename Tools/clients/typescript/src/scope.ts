@@ -58,7 +58,7 @@ export function heldUnder(signal: AbortSignal | undefined): readonly Tenure[] | 
 
 /** One try to hold some leases. */
 export class Scope {
-  readonly signals = new WorkSignals(() => this.#noticeLosses());
+  readonly signals = new WorkSignals(() => this.noticeLosses());
   /** The first loss. */
   loss: LeaseLostError | undefined;
   readonly #session: Session;
@@ -75,6 +75,10 @@ export class Scope {
   #errorType: string | undefined;
   /** Set while work runs. */
   #watchdog: Watchdog | undefined;
+  /** When the work's grace after a revocation ends, and the reason of the interruption that follows. */
+  #revocationGrace: { endsAt: number; loss: LeaseLostError } | undefined;
+  /** Set when a job has succeeded. Neither the release nor the renewal thread goes on after this time. */
+  #successLimit: number | undefined;
   /** Lets a closed session close its connections. */
   #endWork: Cancel = doNothing;
 
@@ -133,7 +137,11 @@ export class Scope {
     const wasStopped = () => stopping.aborted || this.#transfers.size > 0;
     try {
       const value = await runWork(work);
-      return { kind: "returned", value, wasStopped: wasStopped() };
+      const outcome = { kind: "returned", value, wasStopped: wasStopped() } as const;
+      // Other work can block the event loop before the success is recorded, and an expiry would repeat the job.
+      const isSuccess = this.#options.job && !outcome.wasStopped;
+      if (isSuccess) this.#successLimit = this.#session.clock.now() + MAX_SUCCESS_WAIT_MS;
+      return outcome;
     } catch (error) {
       const kind = this.#isAbort(error) ? "aborted" : "failed";
       if (kind === "failed") this.#errorType = errorType(error);
@@ -161,8 +169,10 @@ export class Scope {
     for (const tenure of this.#tenures) this.#session.thread?.add(tenure, this.#watchdog?.hangsAt ?? Infinity);
   }
 
-  #noticeLosses(): void {
+  /** Catches up on all that a blocked event loop has missed. The leases come first, because a pause is no hang. */
+  noticeLosses(): void {
     for (const tenure of this.#tenures) tenure.isHeld();
+    this.checkDeadlines();
   }
 
   /** Returns the result of a plain block, or throws. A loss takes precedence (rule 3). */
@@ -178,6 +188,11 @@ export class Scope {
 
   /** Acts on the deadlines of the work that have passed while a blocked event loop has run no timer. */
   checkDeadlines(): void {
+    const grace = this.#revocationGrace;
+    if (grace && this.#session.clock.now() >= grace.endsAt) {
+      this.#revocationGrace = undefined;
+      this.signals.interrupt(grace.loss);
+    }
     this.#watchdog?.checkDeadlines();
   }
 
@@ -221,18 +236,20 @@ export class Scope {
     const { clock, requests } = this.#session;
     this.#finish();
     this.#reportPostponedLosses();
-    let deadline = clock.now() + requests.timeoutMs;
-    if (use === "succeeded") {
-      const validUntil = Math.min(...this.#tenures.map((tenure) => tenure.validity.until));
-      deadline = Math.max(deadline, Math.min(validUntil, clock.now() + MAX_SUCCESS_WAIT_MS));
-    }
+    const timeoutAt = clock.now() + requests.timeoutMs;
+    const limit = (use === "succeeded" ? this.#successLimit : undefined) ?? timeoutAt;
+    // The renewal thread can still extend the validity.
+    const validUntil = () => Math.min(...this.#tenures.map((tenure) => tenure.validity.until));
+    const deadline = () => Math.max(timeoutAt, Math.min(validUntil(), limit));
     const releases = Promise.all(this.#tenures.map((tenure) => this.#releaseOne(tenure, use, deadline)));
     let isConfirmed: boolean | undefined;
     const done = Promise.all([releases, this.#acquisition?.cleanup]).then(([confirmations]) => {
       isConfirmed = confirmations.every(Boolean);
     });
     const isBrief = () => use === "unused" || this.loss || this.#cancellation.aborted;
-    if (!isBrief()) await waitFor(clock, done, deadline, this.#cancellation);
+    while (isConfirmed === undefined && !isBrief() && clock.now() < deadline()) {
+      await waitFor(clock, done, deadline(), this.#cancellation);
+    }
     if (isConfirmed === undefined && isBrief()) await waitFor(clock, done, clock.now() + CLEANUP_WAIT_MS);
     this.#endWork();
     return isConfirmed ?? false;
@@ -253,10 +270,11 @@ export class Scope {
     await this.release("unused");
   }
 
-  async #releaseOne(tenure: Tenure, use: Use, deadline: number): Promise<boolean> {
+  async #releaseOne(tenure: Tenure, use: Use, deadline: () => number): Promise<boolean> {
     const transfer = this.#transfers.get(tenure);
     if (transfer && (await transfer)) return true;
     const reason = await this.#sendRelease(tenure.claim, use, deadline);
+    tenure.endStandIn();
     if (reason === "released") return true;
     // An expiry during a slow release takes nothing from the work.
     const isExpiry = reason === "expired" || reason === "claim_unknown";
@@ -270,7 +288,7 @@ export class Scope {
     return false;
   }
 
-  #sendRelease(claim: Claim, use: Use, deadline: number): Promise<LossReason | undefined> {
+  #sendRelease(claim: Claim, use: Use, deadline: () => number): Promise<LossReason | undefined> {
     if (use === "unused") return this.#session.releaseUnused(claim);
     if (use === "succeeded") return this.#session.releaseWithSuccess(claim, deadline);
     return this.#session.release(claim, this.#failureReason());
@@ -297,7 +315,7 @@ export class Scope {
     this.#watchdog = undefined;
     for (const cancel of this.#cancels.splice(0)) cancel();
     for (const tenure of this.#tenures) {
-      tenure.finish(this.#transfers.has(tenure) ? "transferred" : "released");
+      tenure.finish(this.#transfers.has(tenure) ? "transferred" : "released", this.#successLimit);
       this.#session.renewer.remove(tenure);
     }
     this.signals.interrupt(releaseReason());
@@ -375,7 +393,8 @@ export class Scope {
     if (!this.#hasWorkStarted) {
       tenure.lose(loss.reason, { revocation: loss.revocation });
     } else if (graceMs) {
-      this.#cancels.push(clock.at(clock.now() + graceMs, () => this.signals.interrupt(loss), true));
+      this.#revocationGrace ??= { endsAt: clock.now() + graceMs, loss };
+      this.#cancels.push(clock.at(this.#revocationGrace.endsAt, () => this.checkDeadlines(), true));
       this.signals.askToFinish(loss);
     } else {
       this.signals.interrupt(loss);

@@ -6,7 +6,7 @@ import { LocalQueues } from "./local-queues.js";
 import { codeOf, endReason, messageOf, silenceFor } from "./policy.js";
 import { setImmediate } from "./real-time.js";
 import { Renewer } from "./renewer.js";
-import { Requests } from "./requests.js";
+import { type Request, Requests } from "./requests.js";
 import { doNothing, waitFor } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";
 import type { Warning } from "./types.js";
@@ -39,7 +39,7 @@ export interface SessionOptions {
   readonly holder: string;
   readonly onWarning?: ((warning: Warning) => void) | undefined;
   /** Renews the leases of running work while the event loop is blocked. */
-  readonly thread?: { add(tenure: Tenure, hangsAt: number): void };
+  readonly thread?: { add(tenure: Tenure, hangsAt: number): void; close(): void };
 }
 
 /** What all calls of a client share: requests, renewals, cleanup and warnings. */
@@ -122,9 +122,9 @@ export class Session {
     return this.#cleanUp("release", claim, { claim: claim.claim }, { headers: reasonHeaders(failureReason) });
   }
 
-  /** Like `release`, but records the success of a job, and keeps trying at least until a time. */
-  releaseWithSuccess(claim: Claim, until: number): Promise<LossReason | undefined> {
-    return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: true }, { earliestDeadline: until });
+  /** Like `release`, but records the success of a job, and keeps trying at least until a time, which can move. */
+  releaseWithSuccess(claim: Claim, until: () => number): Promise<LossReason | undefined> {
+    return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: true }, { extendedDeadline: until });
   }
 
   /** Ends a claim whose work has not started. For a job, a release would count as a failed attempt (rule 31). */
@@ -157,6 +157,7 @@ export class Session {
       await waitFor(this.clock, Promise.all(this.#cleanups), deadline());
     }
     this.#isClosed = true;
+    this.thread?.close();
     this.#disconnectIfFinished();
   }
 
@@ -168,7 +169,7 @@ export class Session {
     path: string,
     { name, cluster, ttlMs }: Omit<Claim, "claim">,
     keys: object,
-    { earliestDeadline = -Infinity, headers = {} } = {},
+    { extendedDeadline, headers = {} }: Pick<Request<unknown>, "extendedDeadline" | "headers"> = {},
   ): Promise<LossReason | undefined> {
     const timeoutMs = Math.max(this.requests.timeoutMs, Math.min(MAX_CLEANUP_MS, 2 * ttlMs));
     const cleanup = this.requests
@@ -182,7 +183,8 @@ export class Session {
         lane: "cleanup",
         isBackground: true,
         cluster,
-        deadline: Math.max(earliestDeadline, this.clock.now() + timeoutMs),
+        deadline: this.clock.now() + timeoutMs,
+        extendedDeadline,
         silenceMs: Math.min(CLEANUP_SILENCE_MS, silenceFor(ttlMs)),
         parse: (response) => {
           const body = parseBody(response);

@@ -55,7 +55,7 @@ export class Tenure implements Renewable {
   readonly claim: Claim;
   readonly token: bigint;
   readonly validity: Validity;
-  /** Set while the work runs and the lease is renewed. */
+  /** Set while the lease is renewed, and its work runs or the success of its job is being recorded. */
   standIn: StandIn | undefined;
   /** Set by a revocation with added time. */
   postponedLoss: LeaseLostError | undefined;
@@ -151,7 +151,7 @@ export class Tenure implements Renewable {
   /** Ends the renewals without a loss. The loss follows when the work is overdue, or when the validity ends. */
   giveUp(reason: "hung" | "stopped"): void {
     this.#givenUpAs = reason;
-    this.#endStandIn();
+    this.endStandIn();
     this.#exemptSave?.abort(this.interruption);
     if (this.isHeld()) this.#restartTimer();
   }
@@ -169,6 +169,8 @@ export class Tenure implements Renewable {
 
   /** A report precedes the end of the validity, even if the event loop reads it later. */
   handleReport(report: StandInReport): void {
+    // After the work has ended, only the answer to the release counts.
+    if (this.#finishedAs) return;
     if (report.kind === "failed") {
       this.#standInFailure = report;
     } else if (report.kind === "hung") {
@@ -221,21 +223,25 @@ export class Tenure implements Renewable {
     if (this.loss || this.#finishedAs) return;
     this.loss = new LeaseLostError(this.claim.name, reason, details);
     this.#cancelTimer();
-    this.#endStandIn();
+    this.endStandIn();
     this.#handlers.onLoss(this, this.loss);
     this.#requests?.abort(this.loss);
     this.#exemptSave?.abort(this.loss);
   }
 
-  /** Records that the work has ended. If the validity has passed by then, that is a loss. */
-  finish(reason: "released" | "transferred"): void {
+  /**
+   * Records that the work has ended. If the validity has passed by then, that is a loss. With `standInUntil`, the
+   * renewal thread goes on until that time or `endStandIn`, although the work can no longer use the lease.
+   */
+  finish(reason: "released" | "transferred", standInUntil?: number): void {
     this.isHeld();
     this.#finishedAs ??= reason;
     this.#cancelTimer();
-    this.#endStandIn();
+    if (standInUntil === undefined) this.endStandIn();
+    else this.standIn?.hangsAt.set(standInUntil);
   }
 
-  #endStandIn(): void {
+  endStandIn(): void {
     this.standIn?.end();
     this.standIn = undefined;
   }

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createRequire } from "node:module";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { runJob } from "../dist/job.js";
 import { register } from "../dist/registration.js";
 import { holdOne } from "../dist/scope.js";
 import { pause } from "../dist/signals.js";
@@ -17,11 +18,15 @@ class Process {
   #isPinged = false;
   #handle;
   orders = [];
+  /** How often the thread has closed the connections of a route. */
+  disconnects = 0;
+  isTerminated = false;
 
-  constructor(answer = healthy) {
+  constructor(answer = healthy, loopOptions = {}) {
     const control = new Control();
     const reports = [];
     this.thread = fakeSession(answer);
+    this.thread.session.requests.close = () => this.disconnects++;
     const scanner = new Scanner(this.thread.clock, control, {
       connect: () => this.thread.session.requests,
       ping: () => {
@@ -33,9 +38,33 @@ class Process {
       this.orders.push(order);
       scanner.handleOrder(order);
     };
-    this.#handle = new RenewalThread(control, { send, receive: () => reports.shift() });
-    const route = this.#handle.setRoute({}, {});
-    this.loop = fakeSession(answer, { thread: { add: (tenure, at) => this.#handle.add(tenure, route, at) } });
+    const terminate = () => {
+      this.isTerminated = true;
+    };
+    const thread = {
+      add: (tenure, at) => this.#handle.add(tenure, route, at),
+      close: () => this.#handle.releaseRoute(route),
+    };
+    this.loop = fakeSession(answer, { thread, ...loopOptions });
+    this.#handle = new RenewalThread(this.loop.clock, control, { send, receive: () => reports.shift(), terminate });
+    const route = this.#handle.retainRoute({}, {});
+  }
+
+  /** Lets another client use the thread, and returns the function that closes it. */
+  addClient(settings = {}) {
+    const route = this.#handle.retainRoute(settings, {});
+    return () => this.#handle.releaseRoute(route);
+  }
+
+  /** Starts a job that runs until the test calls `finish`. */
+  async startJob(more) {
+    const run = {};
+    const work = (lease) => new Promise((finish, fail) => Object.assign(run, { lease, finish, fail }));
+    run.outcome = observe(
+      runJob(this.loop.session, "a", { ...options, job: { occurrence: "x" }, ...more }, never, work),
+    );
+    await this.run(0);
+    return run;
   }
 
   /** Starts work that runs until the test calls `finish`. */
@@ -188,19 +217,153 @@ test("a late response revives neither a lost lease nor the next lease in its slo
   assert.deepEqual([first.lease.validForMs, second.lease.validForMs], [0, 1500]);
 });
 
-/** Runs a program that blocks its event loop under a lease. Resolves to its output, and to the number of renewals. */
-async function runBlockingProgram(t, flags, blockMs) {
+test("blocking work sees its progress timeout before a renewal is due", async () => {
+  for (const isOver of [
+    (lease) => lease.signal.aborted,
+    (lease) => lease.stopping.aborted,
+    (lease) => lease.isLost,
+    (lease) => lease.validForMs === 0,
+  ]) {
+    const process = new Process();
+    const { lease } = await process.hold({ progressTimeoutMs: 500 });
+    await process.block(499);
+    assert.ok(!isOver(lease));
+    await process.block(1);
+    assert.ok(isOver(lease));
+    assert.equal(lease.signal.reason.reason, "hung");
+  }
+});
+
+test("the grace of blocking work ends in the added time of a revocation", async () => {
+  const process = new Process(atRenewal(() => ({ claims: [revocation(600_000)] })));
+  const { lease } = await process.hold({ graceMs: 2000 });
+  await process.block(1300);
+  assert.ok(lease.stopping.aborted);
+  await process.block(1999);
+  assert.ok(!lease.signal.aborted);
+  await process.block(1);
+  assert.deepEqual([lease.signal.aborted, lease.signal.reason.reason], [true, "revoked"]);
+  lease.check();
+});
+
+const withoutRelease = (attempt) => (attempt.path === "release" ? SILENT : healthy(attempt));
+
+for (const step of ["probe", "release"]) {
+  test(`the thread renews a finished job until its success is recorded, if the loop blocks in the ${step}`, async () => {
+    let silentStep;
+    const process = new Process((attempt) => (silentStep === "release" ? withoutRelease(attempt) : healthy(attempt)), {
+      clusterAt: () => (silentStep === "probe" ? SILENT : {}),
+    });
+    const { lease, finish, outcome } = await process.startJob({ progressTimeoutMs: 50_000 });
+    // The log time is then too old for a release.
+    await process.block(40_000);
+    silentStep = step;
+    finish(7);
+    await process.run(0);
+    await process.block(60_000);
+    assert.ok(process.thread.sent.at(-1).at > 98_000);
+    assert.throws(lease.check, { reason: "released" });
+    assert.deepEqual([lease.signal.aborted, lease.validForMs], [true, 0]);
+    silentStep = undefined;
+    await process.run(500);
+    const releases = process.loop.sent.filter(({ body }) => body.succeeded);
+    assert.equal(new Set(releases.map(({ headers }) => headers["Leasehold-Request"])).size, 1);
+    assert.deepEqual([outcome.value.value, process.loop.warnings], [7, []]);
+    await process.block(5000);
+    assert.ok(process.thread.sent.at(-1).at <= 100_000);
+  });
+}
+
+test("the thread renews a finished job for at most five minutes, whatever the work still calls", async () => {
+  const process = new Process(withoutRelease);
+  const { lease, finish, outcome } = await process.startJob();
+  finish();
+  await process.run(0);
+  await process.block(200_000);
+  assert.throws(lease.check);
+  await process.block(200_000);
+  const lastAt = process.thread.sent.at(-1).at;
+  assert.ok(lastAt > 298_000 && lastAt < 300_000);
+  await process.run(50);
+  assert.deepEqual([outcome.value.ran, process.loop.warnings.at(-1).kind], [true, "success_not_recorded"]);
+});
+
+test("the thread does not renew a job that has failed", async () => {
+  const process = new Process(withoutRelease);
+  (await process.startJob()).fail(new Error("failed"));
+  await process.run(0);
+  await process.block(5000);
+  assert.deepEqual(process.thread.sent, []);
+});
+
+test("the thread ends only when its last client and its last lease have been gone for a while", async () => {
+  const process = new Process();
+  const { finish } = await process.hold();
+  await process.loop.session.close(0);
+  await process.run(6000);
+  finish();
+  await process.run(4000);
+  const close = process.addClient();
+  await process.run(6000);
+  close();
+  await process.run(4950);
+  assert.deepEqual([process.isTerminated, process.loop.clock.foreground.size], [false, 0]);
+  await process.run(50);
+  assert.ok(process.isTerminated);
+});
+
+test("the thread closes the connections of a route that is replaced or no longer used", async () => {
+  const process = new Process();
+  process.addClient({ cluster: "another" });
+  const { finish } = await process.hold();
+  await process.block(2000);
+  process.addClient()();
+  assert.equal(process.disconnects, 1);
+  await process.block(2000);
+  finish();
+  await process.run(0);
+  await process.loop.session.close(0);
+  assert.deepEqual([process.disconnects, process.orders.at(-1)], [2, { kind: "removeRoute", number: 0 }]);
+});
+
+/** Runs a program that has `connect` and `block`. Resolves to its output, and to its requests. */
+async function runProgram(t, flags, blockMs, main) {
   const { endpoints, sent } = await fakeNode(t);
   const program = `
     const { Client } = require(${JSON.stringify(createRequire(import.meta.url).resolve("leasehold"))});
-    const client = new Client({ endpoints: "${endpoints}", onWarning: ({ message }) => console.log(message) });
+    const connect = () => new Client({ endpoints: "${endpoints}", onWarning: ({ message }) => console.log(message) });
     const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${blockMs});
-    client.withLease("a", { ttlMs: 3000 }, block).then(() => client.withLease("a", { ttlMs: 3000 }, () => {}));`;
+    (async () => { ${main} })();`;
   const child = spawn(process.execPath, [...flags, "-e", program], { timeout: 30_000, killSignal: "SIGKILL" });
   const [output, status] = await Promise.all([text(child.stdout), once(child, "exit")]);
   assert.deepEqual(status, [0, null]);
   return { output, sent };
 }
+
+function runBlockingProgram(t, flags, blockMs) {
+  const main = `
+    const client = connect();
+    for (const work of [block, () => {}]) await client.withLease("a", { ttlMs: 3000 }, work);`;
+  return runProgram(t, flags, blockMs, main);
+}
+
+test("short-lived clients share a real thread, which ends after them and starts again on demand", async (t) => {
+  const main = `
+    const workers = [];
+    process.on("worker", (worker) => workers.push(worker));
+    const lock = async (work) => {
+      const client = connect();
+      await client.withLease("a", { ttlMs: 3000 }, work);
+      await client.close();
+    };
+    for (let number = 0; number < 3; number++) await lock(() => {});
+    const keepAlive = setInterval(() => {}, 1000);
+    await events.once(workers[0], "exit");
+    clearInterval(keepAlive);
+    await lock(block);
+    console.log(String(workers.length));`;
+  assert.equal((await runProgram(t, [], 4000, main)).output, "2\n");
+});
 
 test("a real thread renews with the ID of the cluster, and lets the process exit", async (t) => {
   const { output, sent } = await runBlockingProgram(t, [], 4000);

@@ -42,6 +42,7 @@ export interface Route extends Pick<Settings, "hasDefaultEndpoints" | "hasURLs" 
 export type Order =
   | { kind: "page"; page: SharedArrayBuffer }
   | { kind: "route"; number: number; route: Route; lastGood: IdentityFiles }
+  | { kind: "removeRoute"; number: number }
   | { kind: "scan"; at: number };
 
 /** A message about a lease. Its slot may have another claim by the time it is read. */

@@ -1,48 +1,77 @@
 import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { PROCESS_CLOCK } from "../clock.js";
+import { type Clock, PROCESS_CLOCK, SystemClock } from "../clock.js";
 import type { IdentityFiles } from "../credentials.js";
 import { inOwnContext } from "../real-time.js";
+import { doNothing } from "../signals.js";
 import type { Tenure } from "../tenure.js";
 import { Control, type Order, type Report, type Route, type ThreadData } from "./protocol.js";
 import { createPage, type Slot, slotsOf, toleranceFor } from "./slot.js";
 import { THREAD_SOURCE } from "./source.js";
+
+/** How long an unused thread stays, so that a program with a client for each lock does not start one each time. */
+const IDLE_DELAY_MS = 5000;
 
 /** The event loop's end of the connection to the thread. */
 export interface ThreadPort {
   send(order: Order): void;
   /** Takes the next report, which must exist. */
   receive(): Report;
+  terminate(): void;
+}
+
+/** A route that the thread knows. Clients with the same settings share it. */
+export interface SharedRoute {
+  readonly key: string;
+  readonly number: number;
+  /** The open clients and the slots that use it. */
+  userCount: number;
 }
 
 /** Hands leases to the thread that renews them while the event loop is blocked (rule 4). */
 export class RenewalThread {
+  readonly #clock: Clock;
   readonly #control: Control;
   readonly #port: ThreadPort;
-  readonly #routeNumbers = new Map<string, number>();
+  readonly #routes = new Map<string, SharedRoute>();
   /** The lease in each slot. */
   readonly #tenures: (Tenure | undefined)[] = [];
   readonly #freeSlots: Slot[] = [];
   #reportCount = 0;
+  #nextRouteNumber = 0;
+  #cancelIdleTimer = doNothing;
 
-  constructor(control: Control, port: ThreadPort) {
+  constructor(clock: Clock, control: Control, port: ThreadPort) {
+    this.#clock = clock;
     this.#control = control;
     this.#port = port;
   }
 
-  /** Returns the number of a route. Clients with the same settings share it, so a route need never be removed. */
-  setRoute(route: Route, lastGood: IdentityFiles): number {
+  /** Sends a route to the thread, which keeps running at least until the matching `releaseRoute`. */
+  retainRoute(route: Route, lastGood: IdentityFiles): SharedRoute {
     const key = JSON.stringify(route);
-    const number = this.#routeNumbers.get(key) ?? this.#routeNumbers.size;
-    this.#routeNumbers.set(key, number);
-    this.#port.send({ kind: "route", number, route, lastGood });
-    return number;
+    const shared = this.#routes.get(key) ?? { key, number: this.#nextRouteNumber++, userCount: 0 };
+    shared.userCount++;
+    this.#routes.set(key, shared);
+    this.#cancelIdleTimer();
+    this.#port.send({ kind: "route", number: shared.number, route, lastGood });
+    return shared;
+  }
+
+  /** The thread drops the secrets and connections of an unused route, and ends soon after its last route. */
+  releaseRoute(route: SharedRoute): void {
+    if (--route.userCount > 0) return;
+    this.#routes.delete(route.key);
+    this.#port.send({ kind: "removeRoute", number: route.number });
+    if (this.#routes.size > 0) return;
+    this.#cancelIdleTimer = this.#clock.at(this.#clock.now() + IDLE_DELAY_MS, () => this.#port.terminate(), true);
   }
 
   /** Lets the thread renew a lease until the renewals of its tenure end. */
-  add(tenure: Tenure, route: number, hangsAt: number): void {
+  add(tenure: Tenure, route: SharedRoute, hangsAt: number): void {
     const { name, claim, ttlMs } = tenure.claim;
     const slot = this.#takeSlot();
-    slot.fill({ route, name, claim, ttlMs });
+    route.userCount++;
+    slot.fill({ route: route.number, name, claim, ttlMs });
     slot.hangsAt.set(hangsAt);
     this.#tenures[slot.index] = tenure;
     const ownCells = tenure.validity.moveTo(slot);
@@ -53,6 +82,7 @@ export class RenewalThread {
         tenure.validity.moveTo(ownCells);
         this.#tenures[slot.index] = undefined;
         this.#freeSlots.push(slot);
+        this.releaseRoute(route);
       },
     };
     const at = tenure.validity.renewalDueAt + toleranceFor(ttlMs);
@@ -89,8 +119,11 @@ export class RenewalThread {
   }
 }
 
-/** Starts a thread that does not keep the process alive. It throws, or calls `onFailure` if the thread fails later. */
-export function startRenewalThread(onFailure: (error: unknown) => void): RenewalThread {
+/**
+ * Starts a thread that does not keep the process alive. It throws, or calls `onFailure` if the thread fails later.
+ * It calls `onIdleEnd` when it ends the thread because nothing uses it.
+ */
+export function startRenewalThread(onFailure: (error: unknown) => void, onIdleEnd: () => void): RenewalThread {
   const control = new Control();
   const { port1: inbox, port2: reports } = new MessageChannel();
   const workerData: ThreadData = { control: control.memory, clock: PROCESS_CLOCK, reports };
@@ -105,11 +138,19 @@ export function startRenewalThread(onFailure: (error: unknown) => void): Renewal
     // Node.js would otherwise open the standard streams of the process, which makes its pipes non-blocking.
     stdout: true,
     stderr: true,
+    // V8 aborts the whole process if a limit such as `ulimit -v` has no room for its much larger default.
+    resourceLimits: { codeRangeSizeMb: 16 },
   };
   const worker = inOwnContext(() => new Worker(THREAD_SOURCE, options));
-  const thread = new RenewalThread(control, {
+  const thread = new RenewalThread(new SystemClock(), control, {
     send: (order) => worker.postMessage(order),
     receive: () => receiveMessageOnPort(inbox)?.message,
+    terminate: () => {
+      worker.removeAllListeners("message");
+      inbox.close();
+      void worker.terminate();
+      onIdleEnd();
+    },
   });
   worker.on("message", () => thread.handlePing());
   worker.on("error", onFailure);

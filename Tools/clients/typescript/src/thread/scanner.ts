@@ -37,8 +37,11 @@ export class Scanner {
   }
 
   handleOrder(order: Order): void {
-    if (order.kind === "route") {
-      this.#routes.set(order.number, order);
+    if (order.kind === "route" || order.kind === "removeRoute") {
+      // If this ends a renewal that is still needed, the next scan repeats it.
+      this.#routes.get(order.number)?.requests?.close();
+      if (order.kind === "route") this.#routes.set(order.number, order);
+      else this.#routes.delete(order.number);
     } else if (order.kind === "scan") {
       this.#scheduleScan(order.at);
     } else {

@@ -35,7 +35,7 @@ export class Slot implements ValidityCells {
   readonly index: number;
   readonly renewedUntil: AtomicNumber;
   readonly lossAt: AtomicNumber;
-  /** When the work hangs unless it makes progress, or `Infinity`. */
+  /** When the work hangs unless it makes progress, or `Infinity`. After a job, the limit for recording its success. */
   readonly hangsAt: AtomicNumber;
   readonly #ttlMs: AtomicNumber;
   readonly #pin: AtomicNumber;

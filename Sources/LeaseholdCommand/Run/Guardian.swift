@@ -198,10 +198,15 @@ struct Guardian: ~Copyable {
                 case .runner: ", because its leasehold run has exited"
                 case .finished, nil: ", because the grace period was over"
                 }
+            let mayBeWrapper = state.isRevoked && status == .killed(signal: Signal.terminate.number)
             let advice =
-                state.cutoff == nil
-                ? "if such a process must finish, let the command wait for it"
-                : "the work is unfinished, so the run has failed"
+                if state.cutoff != nil {
+                    "the work is unfinished, so the run has failed"
+                } else if mayBeWrapper {
+                    "the command has died of SIGTERM, so no record is saved; a wrapper script must exec its program"
+                } else {
+                    "if such a process must finish, let the command wait for it"
+                }
             let names = printable(stoppedProcesses.joined(separator: ", "))
             Runner.warn("terminated \(names) left over from the command of \(lease)\(reason); \(advice)")
         }
@@ -214,6 +219,15 @@ struct Guardian: ~Copyable {
         Runner.warn(
             "waiting for \(list), which the command of \(lease) has left running; if such a process is not part of the "
                 + "work, add --kill-background")
+    }
+
+    /// The remaining processes that deserve a warning. The `sleep` of a killed watchdog does not, because cron would mail
+    /// that warning after each successful run.
+    private borrowing func findNotableProcesses() -> [ProcessTable.Entry] {
+        let table = ProcessTable.ownTree()
+        let idle =
+            status == .exited(0) ? table.descendantsInSession(of: CurrentProcess.id).filter { !isAwaited($0) } : []
+        return table.descendants(of: CurrentProcess.id).filter { !idle.contains($0) }
     }
 
     /// Names the first few of some processes that have outlasted the command.
@@ -343,8 +357,7 @@ struct Guardian: ~Copyable {
         if order != .nameAwaited, state.cause == .finished, case .none = stoppedProcesses {
             // There is no time to look for names before KILL.
             let canName = order == .terminate && Descendants.canBeSupervised
-            stoppedProcesses =
-                canName ? describe(ProcessTable.ownTree().descendants(of: CurrentProcess.id)) : ["all processes"]
+            stoppedProcesses = canName ? describe(findNotableProcesses()) : ["all processes"]
         }
         switch order {
         // A stopped process cannot react to TERM before it continues.

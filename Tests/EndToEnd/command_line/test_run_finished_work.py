@@ -152,6 +152,7 @@ def test_sleep_of_a_killed_watchdog_is_not_awaited_but_a_step_after_a_sleep_is(l
     sleep = int(runner.stdout.readline())
     assert runner.wait(30) == 0
     assert identity(sleep) is None and (tmp_path / "late").exists()
+    assert "terminated" not in runner.stderr.read()
     assert line.value(None, "get", tmp_path.name)["last_success"]
 
 

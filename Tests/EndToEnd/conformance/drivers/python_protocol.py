@@ -1,6 +1,7 @@
 """What the two drivers of the Python library share. ../README.md describes the protocol."""
 
 import contextlib
+import datetime
 import json
 import logging
 import os
@@ -100,6 +101,8 @@ def options(command):
         keywords.update(capacity=1, shared=True)
     if period := command.get("once_per"):
         keywords["once_per"] = period if isinstance(period, str) else seconds(period)
+    if "next_run_at_ms" in command:
+        keywords["next_run"] = datetime.datetime.fromtimestamp(command["next_run_at_ms"] / 1000, datetime.timezone.utc)
     if command.get("on_loss") == "exit":
         keywords["on_loss"] = leasehold.exit_process
     elif command.get("on_loss") == "call":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import builtins
+import datetime
 from typing import Any, Awaitable, Callable, TypeVar
 
 from ._arguments import check_async_callback, check_integer, check_text, check_token
@@ -86,6 +87,7 @@ class AsyncClient(BaseClient):
         once_per: Period | None = None,
         at: str | None = None,
         once_for: str | None = None,
+        next_run: datetime.datetime | None = None,
         zone: str | None = None,
         max_attempts: int | None = None,
         force: bool = False,
@@ -98,7 +100,7 @@ class AsyncClient(BaseClient):
     ) -> JobResult[Result]:
         """Like `Client.run_job`. The function has a task of its own. Cancelling the call stops it in order."""
         check_async_callback(body, JOB, "the lease")
-        job = job_options(once_per, at, once_for, zone, max_attempts, force)
+        job = job_options(once_per, at, once_for, zone, max_attempts, force, next_run)
         work = work_options(grace, progress_timeout, on_loss, on_loss_after)
         return await self._job_call(name, ttl, wait, job, work).run_async(body)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import datetime
 from typing import Any, Callable, TypeVar
 
 from ._arguments import check_callback, check_integer, check_text, check_token
@@ -106,6 +107,7 @@ class Client(BaseClient):
         once_per: Period | None = None,
         at: str | None = None,
         once_for: str | None = None,
+        next_run: datetime.datetime | None = None,
         zone: str | None = None,
         max_attempts: int | None = None,
         force: bool = False,
@@ -125,14 +127,16 @@ class Client(BaseClient):
         once_per: Derives the occurrence from the calendar: "day", "week", "month", or seconds that divide a day.
         at: When the schedule fires: "22:00", "Sun 22:00" for a week, or "28 22:00" for a month. The occurrence is then
             that of the latest firing, so a late retry does not make the next run skip. A period above an hour needs it.
-        once_for: Names the occurrence instead, such as "2026-Q4".
+        once_for: Names the occurrence instead, such as "2026-Q4". Never use a name again for a later run.
+        next_run: With `once_for`, when your scheduler fires next, so that the cluster notices a missed run. The time
+            until then is the job's period, from 1 minute to 366 days. A naive `datetime` is in local time.
         zone: The time zone of your scheduler, such as "Europe/Berlin". `at` needs it. Without `at`, the default is UTC.
         max_attempts: After this many failed runs of the occurrence, the error is `attempts_exhausted`.
         force: Runs the function even after a success, and makes no other process skip its run.
-        wait: How long to wait for the lease, in seconds. The default is one period, or one day with `once_for`.
+        wait: How long to wait for the lease, in seconds. The default is one period, or a day if the job has none.
         """
         check_callback(body, JOB, "the lease")
-        job = job_options(once_per, at, once_for, zone, max_attempts, force)
+        job = job_options(once_per, at, once_for, zone, max_attempts, force, next_run)
         work = work_options(grace, progress_timeout, on_loss, on_loss_after)
         return self._job_call(name, ttl, wait, job, work).run(body)
 

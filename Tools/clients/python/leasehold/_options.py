@@ -8,10 +8,12 @@ import time
 import zoneinfo
 from typing import Callable, Final, Literal, Optional
 
+from . import _system
 from ._arguments import check_callback, check_integer, check_seconds, check_text, check_value
 from ._core.claim import JobOptions, Options, WorkOptions
 from ._core.errors import LeaseLostError
 from ._core.occurrence import (
+    DAY,
     HOUR,
     Period,
     firing_example,
@@ -29,10 +31,17 @@ ErrorPolicy = Literal["retry", "stop"]
 
 _MAX_CAPACITY = 2**32 - 3
 _MAX_ATTEMPTS = 65_535
+#: The limits in seconds of the period that the cluster accepts.
+_MIN_PERIOD = 60
+_MAX_PERIOD = 366 * DAY
 #: For how many seconds work may go on after a loss before the default policy logs a warning.
 _WARNING_DELAY = 10.0
 #: Zones without daylight saving time that look like the name of a region, and what was probably meant.
-_MISLEADING_ZONES = {"EST": "America/New_York", "MST": "America/Denver, or America/Phoenix for Arizona"}
+_MISLEADING_ZONES = {
+    "EST": "America/New_York",
+    "GMT": "Europe/London, or write UTC",
+    "MST": "America/Denver, or America/Phoenix for Arizona",
+}
 
 
 def capacity_of(capacity: int, shared: bool) -> int | str:
@@ -99,17 +108,34 @@ def job_options(
     zone: str | None,
     max_attempts: int | None,
     force: bool,
+    next_run: datetime.datetime | None = None,
 ) -> JobOptions:
     """Checks the arguments of a job, and derives its occurrence from the present time."""
     if (once_per is None) == (once_for is None):
         raise ValueError("give either once_per or once_for")
     attempts = None if max_attempts is None else check_integer(max_attempts, "max_attempts", _MAX_ATTEMPTS)
     if once_per is not None:
+        if next_run is not None:
+            raise ValueError("next_run cannot be combined with once_per; name the occurrence with once_for")
         period = period_seconds(once_per)
         return JobOptions(_derive_occurrence(period, at, zone), period, attempts, bool(force))
     if zone is not None or at is not None:
         raise ValueError("zone and at cannot be combined with once_for")
-    return JobOptions(check_text(once_for, "once_for"), None, attempts, bool(force))
+    job = JobOptions(check_text(once_for, "once_for"), None, attempts, bool(force))
+    if next_run is None:
+        return job
+    seconds = _seconds_until(next_run)
+    return job._replace(period=min(max(seconds, _MIN_PERIOD), _MAX_PERIOD), next_run_at=_system.now() + seconds)
+
+
+def _seconds_until(next_run: datetime.datetime) -> float:
+    if not isinstance(next_run, datetime.datetime):
+        raise TypeError(f"next_run must be datetime or None, not {type(next_run).__name__}")
+    try:
+        return next_run.timestamp() - time.time()
+    except (OverflowError, OSError, ValueError):
+        # The system has no local time for a date such as `datetime.max`. At that distance, the zone does not matter.
+        return next_run.replace(tzinfo=datetime.timezone.utc).timestamp() - time.time()
 
 
 def _derive_occurrence(period: int, at: str | None, zone: str | None) -> str:

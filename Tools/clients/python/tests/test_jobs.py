@@ -1,17 +1,23 @@
 """The occurrences of scheduled jobs."""
 
+from __future__ import annotations
+
 import calendar
 import datetime
 import json
 import pathlib
 import random
+import time
 import zoneinfo
 from unittest import mock
 
 import pytest
 
 from leasehold import Client
+from leasehold._core.claim import JobOptions
 from leasehold._options import job_options
+
+from model import WorldTest
 
 VECTORS = json.loads((pathlib.Path(__file__).parents[2] / "occurrences.json").read_text())
 
@@ -95,6 +101,7 @@ def test_retry_has_the_occurrence_of_its_firing_and_the_next_firing_has_another(
         {"once_for": "x", "zone": "UTC"},
         {"once_for": "x", "at": "3:00"},
         {"once_per": "1h"},
+        {"once_per": 60, "next_run": datetime.datetime(2030, 1, 1)},
     ],
 )
 def test_unclear_occurrence_is_refused(keys):
@@ -121,7 +128,10 @@ def test_long_period_without_a_firing_time_shows_what_to_add(period, zone, examp
         job_options(period, None, None, zone, None, False)
 
 
-@pytest.mark.parametrize("zone, regions", [("EST", "America/New_York"), ("mst", "America/Denver.*America/Phoenix")])
+@pytest.mark.parametrize(
+    "zone, regions",
+    [("EST", "America/New_York"), ("GMT", "Europe/London.*UTC"), ("mst", "America/Denver.*America/Phoenix")],
+)
 def test_zone_without_daylight_saving_time_names_its_region(zone, regions):
     with pytest.raises(ValueError, match=regions):
         job_options("day", "3:00", None, zone, None, False)
@@ -133,3 +143,66 @@ def test_unknown_zone_suggests_tzdata_only_without_any_zone(monkeypatch, zones, 
     with pytest.raises(ValueError, match="is unknown") as failure:
         job_options("day", "3:00", None, "Europe/Nowhere", None, False)
     assert ("tzdata" in str(failure.value)) == needs_data
+
+
+NOW = datetime.datetime(2026, 10, 24, 12, tzinfo=datetime.timezone.utc)
+
+
+def job_before(next_run: datetime.datetime | None) -> JobOptions:
+    """Returns the job of a call that starts at `NOW`, when the clock of the core shows 1000."""
+    with mock.patch("time.time", NOW.timestamp), mock.patch("leasehold._system.now", lambda: 1000.0):
+        return job_options(None, None, "x", None, None, False, next_run)
+
+
+@pytest.mark.parametrize("seconds, period", [(7200.5, 7200.5), (20, 60), (-5, 60), (1000 * 86400, 366 * 86400)])
+def test_period_is_the_time_until_the_next_run_within_its_limits(seconds: float, period: float) -> None:
+    job = job_before(NOW + datetime.timedelta(seconds=seconds))
+    assert (job.period, job.next_run_at) == (period, 1000 + seconds)
+
+
+def test_job_without_a_next_run_has_no_period() -> None:
+    assert job_before(None) == JobOptions("x")
+
+
+def test_ends_of_the_calendar_are_accepted_as_the_next_run() -> None:
+    assert job_before(datetime.datetime.min).period == 60
+    assert job_before(datetime.datetime.max).period == 366 * 86400
+
+
+def test_naive_next_run_is_in_local_time() -> None:
+    try:
+        with mock.patch.dict("os.environ", TZ="Europe/Berlin"):
+            time.tzset()
+            # It is 14:00 in Berlin, and daylight saving time ends in the night.
+            assert job_before(datetime.datetime(2026, 10, 25, 14)).period == 25 * 3600
+    finally:
+        time.tzset()
+
+
+@pytest.mark.parametrize("next_run", [3600, "2030-01-01", datetime.date(2030, 1, 1)])
+def test_next_run_of_another_type_is_refused(next_run: object) -> None:
+    with pytest.raises(TypeError, match="next_run must be datetime"):
+        Client().run_job("a", print, once_for="x", next_run=next_run)
+
+
+class NextRunTest(WorldTest):
+    def test_each_attempt_states_the_time_that_is_left(self) -> None:
+        self.connect()
+        self.world.set_all(self.world.silent)
+        due = self.world.now + 15
+        self.start(job=JobOptions("x", 60, next_run_at=due), wait=60)
+        self.world.run(12)
+        self.world.set_all(self.world.failing(503, "no_quorum"))
+        self.world.run(2)
+        self.world.set_all(self.world.healthy)
+        self.world.run(10)
+        self.hold("b", job=JobOptions("x", 60, next_run_at=due))
+        acquires = self.sent("acquire")
+        stated = [each.fields["Leasehold-Next-Run"] for each in acquires]
+        self.assertEqual(stated, [f"{max(0, round(1000 * (due - each.started_at)))}ms" for each in acquires])
+        self.assertEqual((stated[0], stated[-1]), ("15000ms", "0ms"))
+        self.assertEqual({json.loads(each.body)["period"] for each in acquires}, {"60000ms"})
+
+    def test_job_without_a_next_run_states_none(self) -> None:
+        self.hold(job=JobOptions("x", 60))
+        self.assertNotIn("Leasehold-Next-Run", self.sent("acquire")[0].fields)

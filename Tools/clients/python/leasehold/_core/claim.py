@@ -39,10 +39,12 @@ class JobOptions(NamedTuple):
     """One occurrence of a scheduled job."""
 
     occurrence: str
-    #: In seconds. None if the caller has named the occurrence.
-    period: int | None = None
+    #: In seconds. None if the caller has named the occurrence, and has given no next run.
+    period: float | None = None
     max_attempts: int | None = None
     is_forced: bool = False
+    #: When the next run is due, on the clock of the core.
+    next_run_at: float | None = None
 
 
 class Caller(NamedTuple):

@@ -325,6 +325,7 @@ class ClaimTable:
                 now + seconds,
                 handle_result,
                 lambda response: parse_status(response.json(), options.name),
+                next_run_at=job.next_run_at if job else None,
                 is_change=True,
                 is_cancellable=True,
                 silence=min(claim.silence, seconds / 4),

@@ -15,7 +15,7 @@ from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
 from .early_attempts import EARLY_ANSWER_DELAY, EarlyAttempts
 from .errors import LeaseholdError, error_from_json, pause_error, silence_error, tls_advice, wrong_port_error
 from .instances import Instance, Instances
-from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
+from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response, format_duration
 from .survey import Survey
 from .timers import Timers
 
@@ -103,6 +103,8 @@ class Request:
     #: Converts a successful response. If it raises, the attempt counts as failed.
     parse: Callable[[Response], Any] = Response.json
     fields: dict[str, str] = field(default_factory=dict)
+    #: When the next run of a job is due. Each attempt states the time that is left (rule 31).
+    next_run_at: float | None = None
     #: Whether the request must take effect at most once. It then gets a request ID.
     is_change: bool = False
     #: Whether a second execution does no harm, so that the request can always get a new ID.
@@ -363,6 +365,8 @@ class RequestTable:
             if request.body is not None:
                 fields["Content-Type"] = "application/json"
             fields.update(request.fields)
+            if request.next_run_at is not None:
+                fields["Leasehold-Next-Run"] = format_duration(request.next_run_at - now)
             if request.instance:
                 fields["Leasehold-Request"] = request.id
                 fields["Leasehold-Lowest-Unanswered"] = str(next(iter(request.instance.unanswered)))

@@ -22,6 +22,8 @@ const (
 type claimSpec struct {
 	Options
 	job jobJSON
+	// nextRunAt, if set, is when the next run of the job is due.
+	nextRunAt *instant
 	// waitUntil is when the wait in the queue ends, unless Wait is Forever.
 	waitUntil time.Time
 	// wasAccepted says that the cluster has accepted an acquire of this call.
@@ -311,6 +313,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 		ttl:      a.claimTTL(),
 		isChange: true, keepsNumber: true, allowsEarlyAttempt: true,
 		onOverload: a.postponeAcquire,
+		nextRunAt:  a.nextRunAt,
 	}
 	err := c.send(ctx, r)
 	// A grant that an administrator is ending blocks the lease until it is given up.

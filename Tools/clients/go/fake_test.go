@@ -35,6 +35,8 @@ type fakeRequest struct {
 	LockDelay    string      `json:"lock_delay"`
 	WaitingTTLMS int         `json:"waiting_ttl_ms"`
 	Nonce        string      `json:"nonce"`
+	Period       string      `json:"period"`
+	Wait         string      `json:"wait"`
 }
 
 // A fakeReply with the status 0 is never sent.

@@ -14,6 +14,11 @@ import (
 const (
 	day                = 24 * time.Hour
 	maxOccurrenceBytes = 64
+	// minPeriod and maxPeriod are the limits of the period that the cluster accepts.
+	minPeriod = time.Minute
+	maxPeriod = 366 * day
+	// maxTimeToNextRun keeps the instant of the next run from overflowing.
+	maxTimeToNextRun = 100 * maxPeriod
 )
 
 // A Period divides the calendar into occurrences. Use [Every], [Day], [Week] or [Month].
@@ -91,10 +96,13 @@ type Job struct {
 	// may start early by a tenth of the period, and at most a minute.
 	At string
 	// Zone is the time zone of the scheduler, such as "Europe/Berlin". At needs it. Without At, the default is UTC.
-	// "EST" and "MST" are refused, because they have no daylight saving time.
+	// "EST", "MST" and "GMT" are refused, because they have no daylight saving time.
 	Zone string
-	// OnceFor names the occurrence in up to 64 bytes, such as "2026-Q4".
+	// OnceFor names the occurrence in up to 64 bytes, such as "2026-Q4". Never use a name again for a later run.
 	OnceFor string
+	// NextRun is when the scheduler fires next, so that the cluster notices a missed run. It needs OnceFor. The time
+	// until then is the period of the job, from 1 minute to 366 days. The zero time means that there is no next run.
+	NextRun time.Time
 	// MaxAttempts limits the failed runs of the occurrence on all machines, up to 65,535. By default, there is no limit.
 	MaxAttempts int
 	// Force runs the work whatever has happened before. Such a run is neither a success nor an attempt of the occurrence.
@@ -123,22 +131,27 @@ type JobRun struct {
 // error.
 //
 // A run succeeds if work returns nil before it was asked to stop. Otherwise RunJob fails, and a waiting call runs next.
-// The default wait is one period, or one day with OnceFor. After job.MaxAttempts, RunJob fails with
+// The default wait is one period, or one day if the job has none. After job.MaxAttempts, RunJob fails with
 // [ErrAttemptsExhausted].
 //
 // In an outage, RunJob keeps trying to record a success while the lease is valid, for 5 minutes at most. The end of ctx
 // and [Client.Close] end that wait. If the cluster has not confirmed the success, RunJob logs a warning, and the job
 // may run again.
 func (c *Client) RunJob(ctx context.Context, name string, job Job, options JobOptions, work func(context.Context, Lease) error) (JobResult, error) {
+	now := time.Now()
 	spec, err := newClaimSpec(Options{
-		TTL: options.TTL, Wait: cmp.Or(options.Wait, job.OncePer.length(), day), Value: options.Value, LockDelay: options.LockDelay,
+		TTL: options.TTL, Wait: cmp.Or(options.Wait, job.period(now), day), Value: options.Value, LockDelay: options.LockDelay,
 		Grace: options.Grace, ProgressTimeout: options.ProgressTimeout, OnLoss: options.OnLoss,
 	}, name)
 	if err != nil {
 		return JobResult{}, err
 	}
-	if spec.job, err = job.toJSON(time.Now()); err != nil {
+	if spec.job, err = job.toJSON(now); err != nil {
 		return JobResult{}, err
+	}
+	if !job.NextRun.IsZero() {
+		nextRunAt := c.now() + min(max(job.NextRun.Sub(now), 0), maxTimeToNextRun)
+		spec.nextRunAt = &nextRunAt
 	}
 	result := JobResult{Occurrence: spec.job.Occurrence}
 	err = c.runOnce(ctx, []string{name}, spec, func(workCtx context.Context, leases []*tenure) error {
@@ -171,6 +184,14 @@ type jobJSON struct {
 	Force       bool   `json:"force,omitempty"`
 }
 
+// period returns the period of a call that starts at now, or 0 if the job has none.
+func (j Job) period(now time.Time) time.Duration {
+	if j.NextRun.IsZero() {
+		return j.OncePer.length()
+	}
+	return min(max(j.NextRun.Sub(now), minPeriod), maxPeriod)
+}
+
 func (j Job) toJSON(now time.Time) (jobJSON, error) {
 	body := jobJSON{Occurrence: j.OnceFor, MaxAttempts: j.MaxAttempts, Force: j.Force}
 	switch {
@@ -182,6 +203,11 @@ func (j Job) toJSON(now time.Time) (jobJSON, error) {
 		return body, newError(ErrUsage, "Job.OnceFor has 1 to %d bytes of UTF-8 without control characters", maxOccurrenceBytes)
 	case j.OnceFor != "" && (j.Zone != "" || j.At != ""):
 		return body, newError(ErrUsage, "Job.Zone and Job.At do not apply to Job.OnceFor; leave them out")
+	case j.OncePer != "" && !j.NextRun.IsZero():
+		return body, newError(ErrUsage, "Job.NextRun does not apply to Job.OncePer; name the occurrence with Job.OnceFor")
+	case !j.NextRun.IsZero():
+		body.Period = formatDuration(j.period(now))
+		return body, nil
 	case j.OnceFor != "":
 		return body, nil
 	case j.At != "" && j.Zone == "":

@@ -42,6 +42,7 @@ func TestInvalidJobsAreRefused(t *testing.T) {
 		{}, {OncePer: Day, OnceFor: "a"}, {OnceFor: "a", Zone: "UTC"}, {OncePer: Day, At: "22:00", Zone: "Local"}, {OnceFor: "\xff"},
 		{OncePer: Day, MaxAttempts: -1}, {OnceFor: "a", At: "22:00"}, {OncePer: Day, At: "22:00"},
 		{OncePer: Day, At: "22:00\n", Zone: "UTC"}, {OncePer: Month, At: "001 22:00", Zone: "UTC"},
+		{OncePer: Every(time.Minute), NextRun: time.Unix(0, 0)}, {NextRun: time.Unix(0, 0)},
 	} {
 		if _, err := job.toJSON(time.Time{}); codeOf(err) != ErrUsage {
 			t.Errorf("%+v: got %v", job, err)
@@ -59,6 +60,7 @@ func TestErrorOfAScheduleSaysWhatToWrite(t *testing.T) {
 		{Job{OncePer: Week}, `At: "Sun 22:00"`},
 		{Job{OncePer: Month}, `At: "28 22:00"`},
 		{Job{OncePer: Day, At: "22:00", Zone: "EST"}, "America/New_York"},
+		{Job{OncePer: Day, At: "00:30", Zone: "GMT"}, "Europe/London, or write UTC"},
 		{Job{OncePer: Every(time.Hour), Zone: "mst"}, "America/Denver, or America/Phoenix"},
 	} {
 		if _, err := test.job.toJSON(time.Time{}); codeOf(err) != ErrUsage || !strings.Contains(err.Error(), test.want) {

@@ -43,6 +43,8 @@ type request struct {
 	firstEndpoint *int
 	// onlyCluster is the only cluster in which the request has a meaning, or "".
 	onlyCluster string
+	// nextRunAt, if set, is when the next run of a job is due. Each attempt states the time that is left (rule 31).
+	nextRunAt *instant
 
 	// isChange gives the request an ID, so that it takes effect at most once.
 	isChange bool
@@ -221,6 +223,9 @@ func (c *Client) nextMessage(r *request, isFirst bool) message {
 	}
 	if id := cmp.Or(r.cluster, c.cluster.current()); id != "" {
 		m.header.Set("Leasehold-Cluster", id)
+	}
+	if r.nextRunAt != nil {
+		m.header.Set("Leasehold-Next-Run", formatDuration(max(0, *r.nextRunAt-c.now())))
 	}
 	if r.isChange {
 		m.header.Set("Leasehold-Request", r.ids.format(r.number))

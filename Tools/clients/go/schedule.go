@@ -21,6 +21,7 @@ var firingPattern = regexp.MustCompile(`^(?:(\w{1,3}) )?([01]?\d|2[0-3]):([0-5]\
 // regionsOfFixedZones has the zones that look like a region with daylight saving time, but have a fixed offset.
 var regionsOfFixedZones = map[string]string{
 	"EST": "America/New_York",
+	"GMT": "Europe/London, or write UTC",
 	"MST": "America/Denver, or America/Phoenix for Arizona",
 }
 

@@ -54,6 +54,7 @@ type command struct {
 
 	OncePer     any    `json:"once_per"`
 	OnceFor     string `json:"once_for"`
+	NextRunAtMS *int64 `json:"next_run_at_ms"`
 	At          string `json:"at"`
 	Zone        string `json:"zone"`
 	MaxAttempts int    `json:"max_attempts"`
@@ -228,6 +229,9 @@ func (d *driver) control(ctx context.Context, c *command) error {
 
 func (d *driver) runJob(ctx context.Context, c *command, options leasehold.JobOptions) (object, error) {
 	job := leasehold.Job{OnceFor: c.OnceFor, At: c.At, Zone: c.Zone, MaxAttempts: c.MaxAttempts, Force: c.Force}
+	if c.NextRunAtMS != nil {
+		job.NextRun = time.UnixMilli(*c.NextRunAtMS)
+	}
 	switch period := c.OncePer.(type) {
 	case float64:
 		job.OncePer = leasehold.Every(milliseconds(int(period)))

@@ -171,6 +171,7 @@ function optionsOf(command, signal) {
   for (const [key, value] of Object.entries(command))
     if (key in OPTIONS && value !== null) options[OPTIONS[key]] = value;
   if (command.finish_ms !== undefined) options.graceMs ??= 10_000;
+  if (command.next_run_at_ms !== undefined) options.nextRun = new Date(command.next_run_at_ms);
   if (options.waitMs === "forever") options.waitMs = Infinity;
   if (options.onLoss === "call") options.onLoss = ({ reason }) => emit("loss_handled", { id: command.id, reason });
   return options;

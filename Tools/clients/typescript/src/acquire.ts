@@ -39,6 +39,8 @@ export interface ClaimOptions {
   readonly value?: (() => string | undefined) | undefined;
   readonly worker?: { worker: string; partition_count: number } | undefined;
   readonly job?: JobKeys;
+  /** When the next run of the job is due, on the client's clock. */
+  readonly nextRunAt?: number | undefined;
   /** Whether the cluster has accepted an earlier claim of this call. */
   readonly wasAccepted?: boolean;
   /** Gets the end of each pause after `overloaded`, which can outlast the call. */
@@ -220,7 +222,7 @@ export class Acquisition {
 
   #sendAcquire(deadline: number) {
     const { clock, requests, holder } = this.#session;
-    const { ttlMs, capacity, lockDelayMs, value, worker, job } = this.#options;
+    const { ttlMs, capacity, lockDelayMs, value, worker, job, nextRunAt } = this.#options;
     const name = this.#name;
     const waitMs = this.#waitUntil - clock.now();
     const body = {
@@ -241,6 +243,7 @@ export class Acquisition {
       method: "POST",
       path: "acquire",
       body: JSON.stringify(body),
+      nextRunAt,
       change: "once",
       allowsEarlyAttempt: true,
       deadline,

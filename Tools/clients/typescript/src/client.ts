@@ -66,7 +66,18 @@ const VALUE_KEYS = ["ttlMs", "value", "signal"] as const;
 const ACQUIRE_KEYS = ["waitMs", "capacity", "lockDelayMs", ...VALUE_KEYS] as const;
 const WORK_KEYS = ["graceMs", "progressTimeoutMs", "onLoss", "onLossAfterMs"] as const;
 const LEASE_KEYS = [...ACQUIRE_KEYS, ...WORK_KEYS] as const;
-const JOB_KEYS = ["oncePer", "onceFor", "at", "zone", "maxAttempts", "force", "waitMs", "ttlMs", "signal"] as const;
+const JOB_KEYS = [
+  "oncePer",
+  "onceFor",
+  "nextRun",
+  "at",
+  "zone",
+  "maxAttempts",
+  "force",
+  "waitMs",
+  "ttlMs",
+  "signal",
+] as const;
 
 /** The implementation of `Client`. */
 export class ClusterClient {
@@ -192,9 +203,9 @@ export class ClusterClient {
   async runJob<T>(name: string, options: JobOptions, work: (lease: Lease) => T): Promise<JobResult<Awaited<T>>> {
     checkWork(work);
     checkOptions(options, [...JOB_KEYS, ...WORK_KEYS]);
-    const { job, waitMs } = resolveSchedule(options, Date.now());
+    const { job, waitMs, nextRunAt } = resolveSchedule(options, Date.now(), this.#session.clock.now());
     return this.#call(options, (signal) =>
-      runJob(this.#session, checkName(name), { ...holdOptions({ ...options, waitMs }), job }, signal, work),
+      runJob(this.#session, checkName(name), { ...holdOptions({ ...options, waitMs }), job, nextRunAt }, signal, work),
     );
   }
 

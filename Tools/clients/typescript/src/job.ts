@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import type { JobKeys } from "./acquire.js";
 import { LeaseholdError } from "./errors.js";
 import { DAY_MS, lengthOf, occurrenceAt } from "./occurrence.js";
@@ -9,9 +10,16 @@ import { formatDuration, parseJobRun } from "./wire.js";
 
 /** After this time, the client warns that it is still trying to record a success. */
 const SLOW_SUCCESS_MS = 5000;
+/** The limits of the period that the cluster accepts. */
+const MIN_PERIOD_MS = 60_000;
+const MAX_PERIOD_MS = 366 * DAY_MS;
 
-/** Checks the schedule of a job, and fixes its occurrence. */
-export function resolveSchedule(options: JobOptions, unixMs: number): { job: JobKeys; waitMs: number } {
+/** Checks the schedule of a job, and fixes its occurrence. `now` is the instant of `unixMs` on the client's clock. */
+export function resolveSchedule(
+  options: JobOptions,
+  unixMs: number,
+  now: number,
+): { job: JobKeys; waitMs: number; nextRunAt: number | undefined } {
   const { oncePer, onceFor, at, zone, maxAttempts, force } = options;
   if ((oncePer === undefined) === (onceFor === undefined)) throw new TypeError("a job needs either oncePer or onceFor");
   if ((at ?? zone) !== undefined && oncePer === undefined) throw new TypeError("at and zone apply only to oncePer");
@@ -24,10 +32,25 @@ export function resolveSchedule(options: JobOptions, unixMs: number): { job: Job
   if (typeof occurrence !== "string" || !isLabel(occurrence, 64)) {
     throw new TypeError("onceFor needs 1 to 64 bytes of UTF-8 without control characters");
   }
-  const periodMs = oncePer && lengthOf(oncePer);
+  const untilNextRunMs = timeUntilNextRun(options, unixMs);
+  let periodMs = oncePer && lengthOf(oncePer);
+  let nextRunAt: number | undefined;
+  if (untilNextRunMs !== undefined) {
+    periodMs = Math.min(Math.max(untilNextRunMs, MIN_PERIOD_MS), MAX_PERIOD_MS);
+    nextRunAt = now + untilNextRunMs;
+  }
   const period = periodMs ? formatDuration(periodMs) : undefined;
   const waitMs = options.waitMs ?? periodMs ?? DAY_MS;
-  return { job: { occurrence, period, max_attempts: maxAttempts, force }, waitMs };
+  return { job: { occurrence, period, max_attempts: maxAttempts, force }, waitMs, nextRunAt };
+}
+
+/** Returns undefined if the job has no next run. */
+function timeUntilNextRun({ nextRun, oncePer }: JobOptions, unixMs: number): number | undefined {
+  if (nextRun === undefined || nextRun === null) return undefined;
+  if (oncePer !== undefined) throw new TypeError("nextRun does not apply to oncePer; name the occurrence with onceFor");
+  // `instanceof` would refuse a date from another realm, such as the sandbox of a test runner.
+  if (!types.isDate(nextRun) || Number.isNaN(nextRun.getTime())) throw new TypeError("nextRun must be a valid Date");
+  return nextRun.getTime() - unixMs;
 }
 
 /** Runs the work unless its occurrence has succeeded. Work that was asked to stop is no success (rule 31). */

@@ -9,6 +9,7 @@ import { Lane } from "./lane.js";
 import { codeOf, messageOf } from "./policy.js";
 import { doNothing } from "./signals.js";
 import { Survey } from "./survey.js";
+import { formatDuration } from "./wire.js";
 
 /** The most requests of one lane that are in flight together. */
 const LANE_WIDTH = 64;
@@ -18,6 +19,8 @@ export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadli
   readonly path: string;
   readonly headers?: Record<string, string>;
   readonly body?: string | Uint8Array | undefined;
+  /** When the next run of a job is due. Each attempt states the time that is left (rule 31). */
+  readonly nextRunAt?: number | undefined;
   /** What differs in the attempts after the first. Only for requests that change nothing. */
   readonly retry?: { path?: string; body?: string };
   /** Default: the client's timeout from now. */
@@ -181,6 +184,9 @@ export class Requests implements Network {
       const headers: Record<string, string> = { ...request.headers };
       if (request.method === "POST") headers["Content-Type"] = "application/json";
       if (this.cluster.id) headers["Leasehold-Cluster"] = this.cluster.id;
+      if (request.nextRunAt !== undefined) {
+        headers["Leasehold-Next-Run"] = formatDuration(request.nextRunAt - this.clock.now());
+      }
       identify?.(headers);
       const retry = isFirst ? undefined : request.retry;
       return { method: request.method, path: retry?.path ?? request.path, body: retry?.body ?? request.body, headers };

@@ -133,17 +133,22 @@ export interface JobOptions extends WorkOptions {
    */
   at?: string | undefined;
   /**
-   * The time zone of your scheduler, such as `Europe/Berlin`. `at` needs it. Default without `at`: UTC. `EST`, `MST`
-   * and names that tzdata lacks, such as `BST`, are refused. The rules of the zone come from Node.js.
+   * The time zone of your scheduler, such as `Europe/Berlin`. `at` needs it. Default without `at`: UTC. `EST`, `MST`,
+   * `GMT` and names that tzdata lacks, such as `BST`, are refused. The rules of the zone come from Node.js.
    */
   zone?: string | undefined;
-  /** The name of the occurrence, such as `2026-Q4`: 1 to 64 bytes. */
+  /** The name of the occurrence, such as `2026-Q4`: 1 to 64 bytes. Never use a name again for a later run. */
   onceFor?: string | undefined;
+  /**
+   * With `onceFor`, when your scheduler fires next, so that the cluster notices a missed run. The time until then is
+   * the job's period, from 1 minute to 366 days. Null means that there is no next run.
+   */
+  nextRun?: Date | null | undefined;
   /** After this many failed runs of the occurrence, calls fail with `attempts_exhausted`. Default: no limit. */
   maxAttempts?: number | undefined;
   /** Runs the work whatever has happened before. The run neither completes the occurrence nor counts as an attempt. */
   force?: boolean | undefined;
-  /** How long to wait for another run, and through outages. Default: one period, or one day with `onceFor`. */
+  /** How long to wait for another run, and through outages. Default: one period, or one day if the job has none. */
   waitMs?: number | undefined;
 }
 

@@ -3,10 +3,11 @@
 /** These zones look like a region with daylight saving time, but have a fixed offset. */
 const REGIONS_OF_FIXED_ZONES = new Map([
   ["EST", "America/New_York"],
+  ["GMT", "Europe/London, or write UTC"],
   ["MST", "America/Denver, or America/Phoenix for Arizona"],
 ]);
 /** The other names with three letters in tzdata. ICU adds ambiguous ones: it reads BST as Dhaka. */
-const TZDATA_ABBREVIATIONS = ["CET", "EET", "GMT", "HST", "MET", "PRC", "ROC", "ROK", "UCT", "UTC", "WET"];
+const TZDATA_ABBREVIATIONS = ["CET", "EET", "HST", "MET", "PRC", "ROC", "ROK", "UCT", "UTC", "WET"];
 /** The names that tzdata has dropped and ICU keeps, and the offsets that Node.js 22 and later accept. */
 const OTHER_NAMES_BEYOND_TZDATA = /^(SYSTEMV\/|US\/PACIFIC-NEW$|CANADA\/EAST-SASKATCHEWAN$|[^A-Z])/;
 

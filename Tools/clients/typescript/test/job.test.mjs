@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { runJob } from "../dist/job.js";
+import { resolveSchedule, runJob } from "../dist/job.js";
 import { lengthOf, occurrenceAt } from "../dist/occurrence.js";
 import { fakeSession, grant, healthy, never, observe, options, refusal } from "./fakes.mjs";
 
@@ -26,6 +26,7 @@ test("the error of a schedule says what to write", () => {
     ["week", undefined, /at: "Sun 22:00"/],
     ["month", undefined, /at: "28 22:00"/],
     [HOUR, "EST", /America\/New_York/],
+    [HOUR, "GMT", /Europe\/London.*UTC/],
     [HOUR, "mst", /America\/Denver.*America\/Phoenix/],
   ]) {
     assert.throws(() => occurrenceAt(0, period, zone), message);
@@ -39,7 +40,7 @@ test("only the zones of tzdata are accepted, in any letter case", () => {
   for (const zone of [...abbreviations.split(" "), ...others].flatMap((name) => [name, name.toLowerCase()])) {
     assert.throws(() => occurrenceAt(0, HOUR, zone), /is unknown/, zone);
   }
-  const known = "UTC utc GMT CET EET HST MET PRC ROC ROK UCT WET GB EST5EDT MST7MDT Japan US/Pacific Etc/GMT+5";
+  const known = "UTC utc CET EET HST MET PRC ROC ROK UCT WET GB EST5EDT MST7MDT Japan US/Pacific Etc/GMT+5";
   for (const zone of [...known.split(" "), ...Intl.supportedValuesOf("timeZone")]) {
     assert.match(occurrenceAt(Date.UTC(2026, 5, 15), HOUR, zone), /^2026-06-1[45]T/, zone);
   }
@@ -113,6 +114,47 @@ test("an early start and all retries share an occurrence, and the next firing ha
         assert.equal(nameAt(instant), name, context);
       assert.notEqual(nameAt(next), name, context);
     }
+  }
+});
+
+test("the next run gives the period and the default wait", () => {
+  for (const [untilMs, periodMs] of [
+    [2 * HOUR, 2 * HOUR],
+    [20_000, MINUTE],
+    [0, MINUTE],
+    [-5000, MINUTE],
+    [1000 * DAY, 366 * DAY],
+  ]) {
+    const { job, waitMs, nextRunAt } = resolveSchedule({ onceFor: "x", nextRun: new Date(DAY + untilMs) }, DAY, 7);
+    assert.deepEqual([job.period, waitMs, nextRunAt], [`${periodMs}ms`, periodMs, 7 + untilMs]);
+  }
+  for (const nextRun of [undefined, null]) {
+    const { job, waitMs, nextRunAt } = resolveSchedule({ onceFor: "x", nextRun }, DAY, 7);
+    assert.deepEqual([job.period, waitMs, nextRunAt], [undefined, DAY, undefined]);
+  }
+});
+
+test("the next run must be a valid date, and needs onceFor", () => {
+  for (const nextRun of [new Date(Number.NaN), 0, "2030-01-01"]) {
+    assert.throws(() => resolveSchedule({ onceFor: "x", nextRun }, 0, 0), /^TypeError: nextRun must be a valid Date/);
+  }
+  assert.throws(() => resolveSchedule({ oncePer: MINUTE, nextRun: new Date() }, 0, 0), /^TypeError: .*with onceFor/);
+});
+
+test("each attempt states the time until the next run", async () => {
+  const dueAt = 90_000;
+  const { clock, sent, session } = fakeSession((attempt) =>
+    attempt.path === "acquire" && attempt.at <= dueAt ? refusal(503, "no_quorum") : healthy(attempt),
+  );
+  const schedule = resolveSchedule({ onceFor: "x", nextRun: new Date(dueAt), waitMs: HOUR }, 0, clock.now());
+  const outcome = observe(runJob(session, "a", { ...options, ...schedule }, never, () => {}));
+  await clock.advance(2 * dueAt);
+  assert.equal(outcome.value.ran, true);
+  for (const { at, body, headers } of sent.filter(({ path }) => path === "acquire")) {
+    assert.deepEqual(
+      [body.period, headers["Leasehold-Next-Run"]],
+      ["90000ms", `${Math.max(0, Math.ceil(dueAt - at))}ms`],
+    );
   }
 });
 

@@ -231,6 +231,7 @@ def test_rule31_zone_that_ignores_daylight_saving_time_is_refused(lab: Lab) -> N
     for zone, regions in [
         ("EST", ["America/New_York"]),
         ("MST", ["America/Denver", "America/Phoenix"]),
+        ("GMT", ["UTC", "Europe/London"]),
         ("BST", []),
         ("PST", []),
     ]:
@@ -275,3 +276,44 @@ def test_rule31_wait_through_an_outage_does_not_change_the_occurrence(lab):
     time.sleep(65 - began % 60)
     proxy.heal()
     assert check_runs(call) == time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime(began)), "waiting has changed the occurrence"
+
+
+takes_next_run = pytest.mark.not_for("swift", "run", reason="it computes the next run from a cron expression")
+
+
+def stated_next_runs(proxy):
+    """The milliseconds until the next run that each acquire has stated."""
+    acquires = [request.data for request in proxy.requests if request.is_command("acquire")]
+    return [int(re.search(rb"(?i)leasehold-next-run: (\d+)ms\r", data)[1]) for data in acquires]
+
+
+@pytest.mark.short
+@takes_next_run
+@pytest.mark.parametrize(
+    ("seconds", "period"), [(7200, 7200), (20, 60), (-5, 60), (1000 * 86_400, 366 * 86_400)], ids=["2h", "20s", "past", "1000d"]
+)
+def test_rule31_next_run_makes_a_run_scheduled(lab, seconds, period):
+    driver, proxy = lab.start_behind_proxy()
+    check_runs(job(lab, driver, next_run_at_ms=int(1000 * (time.time() + seconds))))
+    assert stated_next_runs(proxy)[0] == pytest.approx(1000 * max(seconds, 0), abs=15_000)
+    assert lab.line.value(None, "job", "list", lab.name)[0]["period_ms"] == pytest.approx(1000 * period, abs=15_000)
+
+
+@takes_next_run
+def test_rule31_each_attempt_states_the_time_that_is_left(lab):
+    driver, proxy = lab.start_behind_proxy()
+    proxy.rule = lambda request: DROP if request.is_command("acquire") else None
+    call = job(lab, driver, next_run_at_ms=int(1000 * (time.time() + 7200)))
+    wait_for(lambda: len(stated_next_runs(proxy)) >= 2, TIMEOUT, "the second attempt")
+    proxy.heal()
+    proxy.reset()
+    check_runs(call)
+    stated = stated_next_runs(proxy)
+    assert stated[-1] < stated[0] - 500, f"the attempts have repeated an old number: {stated}"
+
+
+@pytest.mark.short
+@takes_next_run
+def test_rule31_next_run_is_refused_beside_a_period(lab):
+    next_run = int(1000 * (time.time() + 60))
+    job(lab, lab.start(), once_per=60_000, next_run_at_ms=next_run, fail_names=[lab.name]).error("usage")

@@ -255,6 +255,12 @@ WRONG_CLIENTS_FOR_WORK = [
         [("_options.py", " or at is not None", "")],
     ),
     WrongClient(
+        "rule31_repeats_the_time_until_the_next_run",
+        "rule31_each_attempt_states_the_time_that_is_left",
+        "the attempts have repeated an old number",
+        [("_core/requests.py", "request.next_run_at - now", "request.next_run_at - min(request.first_attempt_at, now)")],
+    ),
+    WrongClient(
         "rule32_releases_an_acquired_lease_at_close",
         "rule32_close_leaves_an_acquired_lease_usable_until_its_release",
         "close has ended the lease",

@@ -53,6 +53,30 @@ broker_transport_options = dict.fromkeys(["data_folder_in", "data_folder_out", "
 worker_concurrency = 1
 """
 
+#: Follows the functions of the recipe for APScheduler. It advances a trigger as the scheduler does, and starts each run late.
+LATE_FIRINGS = """
+for zone, day in [
+    ("Europe/Berlin", "2026-03-28"), ("Europe/Berlin", "2026-10-24"),
+    ("America/Santiago", "2026-04-04"), ("America/Santiago", "2026-09-05"),
+    ("Australia/Lord_Howe", "2026-04-03"), ("Australia/Lord_Howe", "2026-10-02"),
+]:
+    start = datetime.fromisoformat(day).replace(tzinfo=timezone.utc)
+    for expression in "*/10 * * * *", "30 2 * * *", "15 2 * * sun", "0 0 * * *", "45 1,2,3,23 * * *", "0 9 * * 0-4", "0 0 1 1 *":
+        trigger = CronTrigger.from_crontab(expression, zone)
+        firing = trigger.get_next_fire_time(None, start)
+        while True:
+            following = trigger.get_next_fire_time(firing, firing)
+            assert following.timestamp() > firing.timestamp()
+            for delay in 0, 0.3, 59:
+                found = latest_and_next_firing(trigger, firing.astimezone(timezone.utc) + timedelta(seconds=delay))
+                assert [each.timestamp() for each in found] == [firing.timestamp(), following.timestamp()], (trigger, firing)
+            if firing > start + timedelta(days=3):
+                break
+            firing = following
+last = CronTrigger(year=2026, timezone="UTC")
+assert latest_and_next_firing(last, datetime(2026, 1, 1, 0, 0, 5, tzinfo=timezone.utc))[1] is None
+"""
+
 #: The parent uses the client before it forks its workers. Each task holds the lease for longer than its TTL.
 TASKS = """
 import os, time
@@ -463,9 +487,16 @@ def test_gunicorn_runs_one_scheduler_through_a_reload_a_deployment_and_a_loss(si
     assert site.holder(name) is None
 
 
+def test_recipe_for_apscheduler_finds_its_firing_after_a_late_start_and_across_daylight_saving(site: Site) -> None:
+    functions = example("apscheduler-job").partition("signal.signal(")[0]
+    expect_clean_exit(site.start([sys.executable, "-c", functions + LATE_FIRINGS]))
+
+
 def test_schedulers_in_two_instances_run_each_firing_once(stage, tmp_path_factory):
     def start_twice(language, source):
         command = manual.build(language, source, tmp_path_factory.mktemp(language), stage.binary, packages.go_schedulers())
+        if language == "python":
+            command = ["env", f"PYTHONPATH={environment(packages.installed('python-frameworks'))['PYTHONPATH']}", *command]
         return [manual.Program(command, stage, cluster) for _ in range(2)]
 
     def has_run_twice_and_skipped(instances):
@@ -475,6 +506,7 @@ def test_schedulers_in_two_instances_run_each_firing_once(stage, tmp_path_factor
     cluster = start_http(stage)
     # The recipes run together, because each firing takes a minute.
     recipes = [
+        start_twice("python", example("apscheduler-job")),
         start_twice("go", example("go-robfig-cron")),
         start_twice("go", example("go-gocron")),
         start_twice("js", example("node-scheduler")),
@@ -485,4 +517,6 @@ def test_schedulers_in_two_instances_run_each_firing_once(stage, tmp_path_factor
             instance.process.terminate()
         occurrences = re.findall(r"sending the digest for (\S+)", "".join(instance.result() for instance in instances))
         assert len(set(occurrences)) == len(occurrences), "a firing has run twice"
+    jobs = Caller(cluster.nodes[1].http_address).get(API + "jobs")["jobs"]
+    assert [job["period_ms"] for job in jobs] == [60_000] * len(recipes)
     assert Caller(cluster.nodes[1].http_address).get(API + "leases")["leases"] == []

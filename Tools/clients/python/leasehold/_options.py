@@ -34,6 +34,8 @@ _MAX_ATTEMPTS = 65_535
 #: The limits in seconds of the period that the cluster accepts.
 _MIN_PERIOD = 60
 _MAX_PERIOD = 366 * DAY
+#: A node refuses a duration that overflows its nanoseconds.
+_MAX_TIME_TO_NEXT_RUN = 100 * _MAX_PERIOD
 #: For how many seconds work may go on after a loss before the default policy logs a warning.
 _WARNING_DELAY = 10.0
 #: Zones without daylight saving time that look like the name of a region, and what was probably meant.
@@ -124,7 +126,7 @@ def job_options(
     job = JobOptions(check_text(once_for, "once_for"), None, attempts, bool(force))
     if next_run is None:
         return job
-    seconds = _seconds_until(next_run)
+    seconds = min(_seconds_until(next_run), _MAX_TIME_TO_NEXT_RUN)
     return job._replace(period=min(max(seconds, _MIN_PERIOD), _MAX_PERIOD), next_run_at=_system.now() + seconds)
 
 

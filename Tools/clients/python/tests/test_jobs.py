@@ -167,6 +167,7 @@ def test_job_without_a_next_run_has_no_period() -> None:
 def test_ends_of_the_calendar_are_accepted_as_the_next_run() -> None:
     assert job_before(datetime.datetime.min).period == 60
     assert job_before(datetime.datetime.max).period == 366 * 86400
+    assert job_before(datetime.datetime.max).next_run_at == 1000 + 36_600 * 86400
 
 
 def test_naive_next_run_is_in_local_time() -> None:

@@ -13,6 +13,8 @@ const SLOW_SUCCESS_MS = 5000;
 /** The limits of the period that the cluster accepts. */
 const MIN_PERIOD_MS = 60_000;
 const MAX_PERIOD_MS = 366 * DAY_MS;
+/** A node refuses a duration that overflows its nanoseconds. */
+const MAX_TIME_TO_NEXT_RUN_MS = 100 * MAX_PERIOD_MS;
 
 /** Checks the schedule of a job, and fixes its occurrence. `now` is the instant of `unixMs` on the client's clock. */
 export function resolveSchedule(
@@ -50,7 +52,7 @@ function timeUntilNextRun({ nextRun, oncePer }: JobOptions, unixMs: number): num
   if (oncePer !== undefined) throw new TypeError("nextRun does not apply to oncePer; name the occurrence with onceFor");
   // `instanceof` would refuse a date from another realm, such as the sandbox of a test runner.
   if (!types.isDate(nextRun) || Number.isNaN(nextRun.getTime())) throw new TypeError("nextRun must be a valid Date");
-  return nextRun.getTime() - unixMs;
+  return Math.min(nextRun.getTime() - unixMs, MAX_TIME_TO_NEXT_RUN_MS);
 }
 
 /** Runs the work unless its occurrence has succeeded. Work that was asked to stop is no success (rule 31). */

@@ -128,6 +128,7 @@ test("the next run gives the period and the default wait", () => {
     const { job, waitMs, nextRunAt } = resolveSchedule({ onceFor: "x", nextRun: new Date(DAY + untilMs) }, DAY, 7);
     assert.deepEqual([job.period, waitMs, nextRunAt], [`${periodMs}ms`, periodMs, 7 + untilMs]);
   }
+  assert.equal(resolveSchedule({ onceFor: "x", nextRun: new Date(8.64e15) }, 0, 0).nextRunAt, 36_600 * DAY);
   for (const nextRun of [undefined, null]) {
     const { job, waitMs, nextRunAt } = resolveSchedule({ onceFor: "x", nextRun }, DAY, 7);
     assert.deepEqual([job.period, waitMs, nextRunAt], [undefined, DAY, undefined]);

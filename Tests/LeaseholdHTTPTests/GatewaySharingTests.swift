@@ -171,11 +171,12 @@ final class GatewaySharingTests: XCTestCase {
         let gateway = GatewayHarness()
         gateway.silentReaders = ["client/tenant", "client/victim"].compactMap { Identity($0) }
         // A larger response, such as the live page, is refused at the limit, so no connection would have to be closed.
-        try require(APIRoute.description.text.utf8.count < 64 << 10)
-        let pages = Array(repeatElement(GatewayHarness.request("GET /leasehold/v1/openapi.json"), count: 8).joined())
+        gateway.metrics.addGauge("large", String(repeating: "a", count: 60 << 10), 1)
+        let pages = Array(repeatElement(GatewayHarness.request("GET /metrics"), count: 8).joined())
         let victim = gateway.connect("client/victim", sending: pages)
         for _ in 0..<HTTPLimits.unreadBytes / GatewayCore.highWatermark + 50 {
             gateway.connect("client/tenant", sending: pages)
+            repeat { gateway.turn() } while gateway.answerChecks(.withoutRights(.anonymous)) > 0 || gateway.hasWork
         }
         for _ in 0..<10_000 where gateway.hasWork { gateway.turn() }
         gateway.turn()

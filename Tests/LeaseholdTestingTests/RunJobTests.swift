@@ -36,6 +36,18 @@ struct RunJobTests {
         await second.close()
     }
 
+    @Test func jobWithAScheduleIsMissedIfNobodyAsksForItsNextRun() async throws {
+        let client = cluster.client(holder: "one")
+        let result = try await client.runJob("reports/a", schedule: "* * * * *", zone: "UTC") { $0.occurrence }
+        #expect(result == .ran(result.occurrence, occurrence: result.occurrence))
+        await cluster.advance(by: .seconds(14 * 60))
+        let job = try #require(await client.jobs().jobs.first)
+        #expect(job.nextRunAt != nil && !job.isMissed)
+        await cluster.advance(by: .seconds(150))
+        #expect(try await client.jobs().jobs.map(\.isMissed) == [true])
+        await client.close()
+    }
+
     @Test func waitingKeepsTheOccurrence() async throws {
         let (first, second) = (cluster.client(holder: "one"), cluster.client(holder: "two"))
         var waiting: Task<String?, any Error>?

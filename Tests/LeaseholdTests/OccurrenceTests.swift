@@ -16,7 +16,7 @@ struct OccurrenceTests {
             var period: CalendarPeriod? = vector["period"] as? String == "week" ? .week : .month
             if let seconds = vector["period"] as? Int { period = CalendarPeriod(length: .seconds(Int64(seconds))) }
             let schedule = period.map { JobSchedule.calendar($0, at: vector["at"] as? String, zone: zone) }
-            let request = try? schedule?.request(at: time(instant), maxAttempts: nil, isForced: false)
+            let request = try? schedule?.run(at: time(instant), maxAttempts: nil, isForced: false).request
             #expect(request?.occurrence == vector["occurrence"] as? String, "\(vector)")
         }
     }
@@ -26,12 +26,12 @@ struct OccurrenceTests {
             (CalendarPeriod.month, nil, nil, "--at '28 22:00' --zone Europe/Berlin"),
             (.week, nil, "UTC", "as in --at 'Sun 22:00'"), (.day, "03:00", nil, "--zone UTC"),
             (.minutes(72), nil, nil, "--at '00:05'"), (.day, "03:00", "EST", "America/New_York"),
-            (.minutes(60), nil, "MST", "America/Denver"),
+            (.minutes(60), nil, "MST", "America/Denver"), (.day, "03:00", "GMT", "UTC or Europe/London"),
         ] as [(CalendarPeriod, String?, String?, String)])
     func scheduleThatCouldSkipARunIsRefused(period: CalendarPeriod, at: String?, zone: String?, advice: String) {
         let error = #expect(throws: LeaseholdError.self) {
             try JobSchedule.calendar(period, at: at, zone: zone)
-                .request(at: time(0), maxAttempts: nil, isForced: false, spelling: .flags)
+                .run(at: time(0), maxAttempts: nil, isForced: false, spelling: .flags)
         }
         #expect(error?.description.contains(advice) == true)
     }

@@ -42,7 +42,7 @@ final class DispatcherTests: XCTestCase {
             (
                 "run 1 --profile some",
                 "unknown profile 'some'; profiles are smoke, swarm, clocks, disks, membership, declared, http, flood, "
-                    + "failover, slowdown, lasting, mistakes, sequences, quiet"
+                    + "failover, slowdown, lasting, mistakes, sequences, schedules, quiet"
             ),
             ("run 1 --time 5s --time 5s", "--time is given twice"), ("run 1 --json=x", "--json takes no value"),
             ("run 1 --profile", "--profile needs a value: --profile P"),
@@ -111,7 +111,7 @@ final class DispatcherTests: XCTestCase {
             Profile.supported,
             [
                 .smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .failover, .slowdown, .lasting,
-                .mistakes, .sequences,
+                .mistakes, .sequences, .schedules,
                 .quiet,
             ])
         XCTAssertEqual(Dispatcher(commands: Subcommand.all).run(["run", "1", "--profile", "restores"]), 1)

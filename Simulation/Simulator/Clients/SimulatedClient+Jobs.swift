@@ -9,10 +9,22 @@ extension SimulatedClient {
         var random = randomSource(.period, operationCount)
         guard random.below(100) < UInt64(workload.contention?.oncePer ?? 0) else { return nil }
         let lag = random.chance(1, in: 3) ? random.below(12) : 0
+        let minute = (world.now / 10_000_000_000 + 12 - lag) % 60
+        // Names of different forms and offsets do not sort by their times.
+        let names = [
+            "2027-10-31T02:\(minute)+02:00", "2027-10-31T02:\(minute)+01:00", "2027-Q\(minute)", "day-\(minute)",
+        ]
         return JobRequest(
-            "day-\(world.now / 10_000_000_000 + 12 - lag)",
+            names[random.chance(1, in: 4) ? Int(random.below(4)) : 0],
             period: random.chance(1, in: 4) ? .zero : random.duration(in: .seconds(60)...(.seconds(90))),
             maxAttempts: UInt16(random.below(3)), isForced: random.chance(1, in: 5))
+    }
+
+    /// Lets most runs state a next run. Some are already due.
+    func drawNextRun(of acquire: Acquire, now: MonotonicTime) -> MonotonicTime? {
+        var random = randomSource(.period, operationCount | 1 << 40)
+        guard acquire.job != nil, random.chance(2, in: 3) else { return nil }
+        return random.chance(1, in: 4) ? now : now + random.duration(in: .zero...(.seconds(90)))
     }
 
     /// Occasionally reads or forgets jobs, or changes their limit. Returns whether it did.

@@ -140,13 +140,15 @@ extension SimulatedClient {
             world)
         expected.wantsRecord = world.plan.records != nil
         let timeout = randomTimeout()
+        let nextRunAt = drawNextRun(of: expected, now: now)
         // A member of a service first tries to resume its expired registration.
         let former =
             isManaged && expected.capacity == Limits.unlimited ? lapsedRegistrations.lastIndex { $0.name == name } : nil
         let resumed = former.map { lapsedRegistrations.remove(at: $0) }
         let request = submitRecorded(.acquire(expected, isManaged: isManaged), .acquire(name: name), world) {
             core throws(SubmissionError) in
-            try core.acquire(expected, isManaged: isManaged, resuming: resumed, timeout: timeout, now: now)
+            try core.acquire(
+                expected, isManaged: isManaged, resuming: resumed, nextRunAt: nextRunAt, timeout: timeout, now: now)
         }
         if request != nil, let resumed, let number = callsInFlight.last?.historyIndex {
             world.history.setResumedClaim(of: number, resumed.claim)

@@ -19,6 +19,10 @@ extension Plan {
             self.init(lastingSeed: seed)
             return
         }
+        guard profile != .schedules else {
+            self.init(scheduleSeed: seed, duration: faultDuration)
+            return
+        }
         guard profile != .mistakes, profile != .sequences else {
             self = profile == .mistakes ? Plan(mistakeSeed: seed) : Plan(sequenceSeed: seed)
             return

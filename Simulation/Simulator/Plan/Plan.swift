@@ -64,6 +64,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var lasting: LastingPlan?
     /// The mistakes of an operator, instead of the other clients and checks. Nil means none.
     package var mistakes: MistakePlan?
+    /// Whether machines run jobs from crontabs, instead of the other clients.
+    package var hasSchedules: Bool?
     /// The scenario whose clients and faults replace all others. Nil in a random run.
     package var scenario: Scenario?
     /// The processor time of nodes. Nil means that their work takes no time.

@@ -27,6 +27,8 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case mistakes
     /// One short sequence of such mistakes, without other faults. See ``MistakeSequences``.
     case sequences
+    /// Jobs from crontabs for more than an hour, with schedulers that stop, wrong clocks and outages.
+    case schedules
     /// No faults. Any disturbance is a bug of the program.
     case quiet
 }

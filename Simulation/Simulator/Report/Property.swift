@@ -60,6 +60,7 @@ package enum Property: Int, CaseIterable, Codable, Sendable {
     case mistakesGiveNoSecondHolder = 54
     case overloadEndsWithItsCause = 55
     case onlyFinishedWorkSucceeds = 56
+    case jobStatesFollowSchedules = 57
 
     /// The short description that reports print after the number.
     package var title: String {
@@ -121,6 +122,7 @@ package enum Property: Int, CaseIterable, Codable, Sendable {
         case .mistakesGiveNoSecondHolder: "mistakes give no second holder or outage"
         case .overloadEndsWithItsCause: "an overload ends with its cause"
         case .onlyFinishedWorkSucceeds: "only finished work succeeds"
+        case .jobStatesFollowSchedules: "the states of jobs follow their schedules"
         }
     }
 }

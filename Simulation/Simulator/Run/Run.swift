@@ -49,9 +49,11 @@ package struct Run {
         if let mistakes { mistakes.run() } else { world.startAll() }
         world.failover?.run(in: world, progress: progress)
         if let lasting = plan.lasting { LastingScene(world).run(lasting) }
+        if plan.hasSchedules == true { ScheduleScene(world).run() }
         let scenario = plan.scenario.map { ScenarioScene($0, world) }
         scenario?.run()
-        let hasPhases = world.failover == nil && plan.lasting == nil && mistakes == nil && scenario == nil
+        let hasScene = plan.lasting != nil || plan.hasSchedules == true || mistakes != nil || scenario != nil
+        let hasPhases = world.failover == nil && !hasScene
         var report = report(of: world, stuck: hasPhases ? runPhases(in: world) : [])
         report.story = scenario?.story
         if mistakes?.isExcused == true { report.statistics.excusedMistakes = 1 }

@@ -10,8 +10,9 @@ package import LeaseholdBase
 ///
 /// Length fields are wider than the limits, so that a text that is too long arrives and is refused with its own error.
 ///
-/// The extension never changes what a command does. That of an acquire or a renewal begins with the number of its first
-/// claims whose records the answer should have (2 bytes). The rest is skipped.
+/// The extension may differ between the attempts of a request. That of an acquire or a renewal has the number of its
+/// first claims whose records the answer should have 2, the ``credential`` 8, and ``nextRunIn`` in milliseconds 6. It
+/// ends after the last field in use, and a node skips the fields that it does not know.
 ///
 /// A release with a ``failureReason`` has format 2, and ends with that text after a one-byte length. A cluster at level 1
 /// refuses it as not supported, and the client then repeats the release without the reason.
@@ -71,6 +72,9 @@ package struct Command: Hashable, Sendable {
     /// Why the work under the claim has failed, or empty. Only a release and a write of a record can have a reason, and
     /// the attempts of a request may differ in it.
     package var failureReason = ""
+    /// In the acquire of a run with a period: the time until the job's next run, in whole milliseconds up to
+    /// ``Limits/nextRun``. Zero if that run is already due. A cluster below level 3 ignores it.
+    package var nextRunIn: Nanoseconds?
 
     package init(_ header: RequestHeader, _ operation: Operation) {
         self.header = header
@@ -88,20 +92,21 @@ package struct Command: Hashable, Sendable {
         operation = try Operation(view.operation, wantedRecordCount: view.wantedRecordCount)
         credential = view.credential
         failureReason = Text.string(view.failureReason)
+        nextRunIn = view.nextRunIn
     }
 
     /// Appends the encoded command. Validates nothing: a text, value or list that is too long for its length field is
     /// truncated to the longest that the field can express, which is still over every limit.
     package func encode(into bytes: inout [UInt8]) {
-        let (kind, wantedRecordCount) = (operation.kind, operation.wantedRecordCount)
+        let kind = operation.kind
+        let fields = CommandExtension(
+            wantedRecordCount: operation.wantedRecordCount, credential: credential, nextRunIn: nextRunIn)
         bytes.append(failureReason.isEmpty ? Self.format : Self.formatWithReason)
         bytes.append(kind.rawValue)
-        let extensionBytes: UInt16 = credential.rawValue > 0 ? 10 : wantedRecordCount > 0 ? 2 : 0
-        bytes.append(uint16: extensionBytes)
+        bytes.append(uint16: UInt16(fields.byteCount))
         if kind.hasHeader { header.encode(into: &bytes) }
         operation.encode(into: &bytes)
-        if extensionBytes > 0 { bytes.append(uint16: UInt16(clamping: wantedRecordCount)) }
-        if credential.rawValue > 0 { bytes.append(uint64: credential.rawValue) }
+        fields.encode(into: &bytes)
         guard !failureReason.isEmpty else { return }
         let reason = failureReason.utf8.prefix(Int(UInt8.max))
         bytes.append(UInt8(reason.count))
@@ -136,10 +141,17 @@ package struct Command: Hashable, Sendable {
         var changed: [UInt8] = []
         changed.append(bytes: bytes)
         changed.removeLast(Int(changed[2]) | Int(changed[3]) << 8)
-        (changed[2], changed[3]) = (10, 0)
-        changed.append(uint16: UInt16(clamping: view.wantedRecordCount))
-        changed.append(uint64: credential.rawValue)
+        let fields = CommandExtension(
+            wantedRecordCount: view.wantedRecordCount, credential: credential, nextRunIn: view.nextRunIn)
+        (changed[2], changed[3]) = (UInt8(fields.byteCount), 0)
+        fields.encode(into: &changed)
         return changed
+    }
+
+    /// Updates ``nextRunIn`` in an encoded acquire that has it. The command stays the same request.
+    package static func setNextRunIn(_ time: Nanoseconds, in bytes: inout [UInt8]) {
+        bytes.removeLast(CommandExtension.nextRunBytes)
+        CommandExtension.encode(nextRunIn: time, into: &bytes)
     }
 
     /// Updates the lowest unanswered request in an encoded command before a retry. The client may have received other

@@ -14,6 +14,8 @@ package struct CommandView: ~Escapable {
     package let wantedRecordCount: Int
     /// See ``Command/credential``.
     package let credential: CredentialID
+    /// See ``Command/nextRunIn``.
+    package let nextRunIn: Nanoseconds?
     /// See ``Command/failureReason``. Empty if the command has none, or an invalid one.
     package let failureReason: RawSpan
     /// The size of the reason with its length. Zero in format 1.
@@ -39,7 +41,7 @@ package struct CommandView: ~Escapable {
         let start = reader.offset
         let operation = try OperationView(kind, &reader)
         let content = bytes.extracting(start..<reader.offset)
-        let fields = try reader.slice(extensionBytes)
+        let fields = try CommandExtension(decoding: try reader.slice(extensionBytes))
         reasonFieldBytes = reader.remaining
         let reason = try reader.slice(hasReason ? Int(try reader.byte()) : 0)
         try reader.expectEnd()
@@ -53,9 +55,9 @@ package struct CommandView: ~Escapable {
         self.header = header
         self.operation = operation
         self.content = content
-        wantedRecordCount = extensionBytes < 2 ? 0 : min(Int(fields[0]) | Int(fields[1]) << 8, operation.claimCount)
-        var rest = ByteReader(fields.extracting(min(2, extensionBytes)..<extensionBytes))
-        credential = CredentialID(extensionBytes < 10 ? 0 : try rest.uint64())
+        wantedRecordCount = extensionBytes < 2 ? 0 : min(fields.wantedRecordCount, operation.claimCount)
+        credential = fields.credential
+        nextRunIn = fields.nextRunIn
     }
 
     /// Whether the command acts for this identity and for no other. The header of the command names the identity; in

@@ -116,6 +116,8 @@ package enum Limits {
     package static let budgetsPerService = 1_000
     /// The range of ``JobTerms/period``, otherwise ``LeaseError/malformed``.
     package static let jobPeriod: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(366 * 86_400))
+    /// The longest ``Command/nextRunIn``; a longer one is shortened. A schedule for 29 February can pause for 8 years.
+    package static let nextRun = Nanoseconds.seconds(9 * 366 * 86_400)
     /// The maximum length of ``JobRequest/occurrence``, otherwise ``LeaseError/malformed``.
     package static let occurrenceBytes = 64
     /// How many completed occurrences a job remembers in full, and how many that have only failed.

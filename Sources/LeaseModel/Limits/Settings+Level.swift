@@ -12,6 +12,7 @@ package import LeaseholdBase
 /// |---|---|---|
 /// | 1 | 0.1.0 | |
 /// | 2 | 0.2.0 | pauses; ``EndDetails``; the time at which a waiter was queued; a job's older and unrepaired occurrences |
+/// | 3 | 0.3.0 | a job's next run; repairs in the order of requests; backfills; overdue first runs |
 ///
 /// Tests and the simulator also give nodes a higher, artificial level.
 ///
@@ -20,10 +21,13 @@ package import LeaseholdBase
 /// level back until it is removed. After the level has been raised, nodes cannot be downgraded.
 extension Settings {
     /// The highest level that this build supports.
-    package static let knownLevel: UInt64 = 2
+    package static let knownLevel: UInt64 = 3
 
     /// Whether the cluster uses what level 2 adds.
     package var hasLevel2: Bool { level >= 2 }
+
+    /// Whether the cluster uses what level 3 adds.
+    package var hasLevel3: Bool { level >= 3 }
 }
 
 extension ClientInstance {

@@ -73,11 +73,24 @@ extension JobRun? {
     }
 }
 
-/// A scheduled job as reported to clients. It has at least one run, which may still be running.
+/// The next run of a job, as the latest request has stated it.
+package struct NextRunView: Hashable, Sendable {
+    /// When the run is due by the wall clock of the node that led then. It is only for people.
+    package var dueAt: WallTime
+    /// Whether the run is long due, and no machine has asked for it.
+    package var isMissed: Bool
+
+    package init(dueAt: WallTime, isMissed: Bool) {
+        self.dueAt = dueAt
+        self.isMissed = isMissed
+    }
+}
+
+/// A scheduled job as reported to clients. It has a run, which may still be running, or a next run.
 package struct JobView: Hashable, Sendable {
     /// The name of its lease.
     package var name: String
-    /// The last period that a success without force has named, or else the first that any run has named, or zero.
+    /// The period of the last scheduled success, or else the first that any run has named, or zero.
     package var period: Nanoseconds
     package var lastSuccess: JobRun?
     package var lastFailure: JobRun?
@@ -88,6 +101,7 @@ package struct JobView: Hashable, Sendable {
     package var running: RunningJob?
     /// The failed occurrences that keep the job failing, oldest first. Nil if the node has not sent them.
     package var unrepaired: [String]?
+    package var nextRun: NextRunView?
 
     package init(
         name: String, period: Nanoseconds, lastSuccess: JobRun?, lastFailure: JobRun?, done: [String],
@@ -98,6 +112,8 @@ package struct JobView: Hashable, Sendable {
     }
 
     package var isOverdue: Bool { period > .zero && overdueIn <= .zero }
+
+    package var isMissed: Bool { nextRun?.isMissed == true }
 
     /// Whether a failure is not repaired yet. Nodes that do not report that judge a job by its last run.
     package var isFailing: Bool {
@@ -119,7 +135,22 @@ package struct JobView: Hashable, Sendable {
         var bytes: [UInt8] = []
         encode(into: &bytes)
         encodeDetails(into: &bytes)
+        encodeAdditions(into: &bytes)
         return bytes.count
+    }
+
+    /// Appends a size 1, and then for a next run its time 8 and whether it is missed 1. Further bytes are skipped.
+    fileprivate func encodeAdditions(into bytes: inout [UInt8]) {
+        guard let nextRun else { return bytes.append(0) }
+        bytes.append(9)
+        bytes.append(uint64: nextRun.dueAt.rawValue)
+        bytes.append(nextRun.isMissed ? 1 : 0)
+    }
+
+    fileprivate mutating func decodeAdditions(from reader: inout ByteReader) throws(ByteDecodingError) {
+        var fields = ByteReader(try reader.slice(Int(try reader.byte())))
+        guard fields.remaining > 0 else { return }
+        nextRun = NextRunView(dueAt: WallTime(try fields.uint64()), isMissed: try fields.byte() != 0)
     }
 
     /// Appends the details: the ``EndDetails`` of the last success and the last failure, if they exist; the number of
@@ -195,12 +226,17 @@ package struct JobViewPage: Hashable, Sendable {
         for _ in 0..<(try reader.uint32()) { jobs.append(try JobView(decoding: &reader)) }
     }
 
-    /// Appends the details of each job.
+    /// Appends the details of each job. If any job has a next run, the additions of each job follow, which clients of
+    /// version 0.2.0 skip.
     package func encodeDetails(into bytes: inout [UInt8]) {
         for job in jobs { job.encodeDetails(into: &bytes) }
+        guard jobs.contains(where: { $0.nextRun != nil }) else { return }
+        for job in jobs { job.encodeAdditions(into: &bytes) }
     }
 
     package mutating func decodeDetails(from reader: inout ByteReader) throws(ByteDecodingError) {
         for position in jobs.indices { try jobs[position].decodeDetails(from: &reader) }
+        guard reader.remaining > 0 else { return }
+        for position in jobs.indices { try jobs[position].decodeAdditions(from: &reader) }
     }
 }

@@ -247,7 +247,10 @@ package struct StateMachine: Sendable {
         }
         let identity = command.header.identity
         switch command.operation {
-        case .acquire(let request): return acquire(request, command.header, by: command.credential, into: &output)
+        case .acquire(let request):
+            let outcome = acquire(request, command.header, by: command.credential, into: &output)
+            if request.job != nil { recordNextRun(in: command.nextRunIn, of: request, by: identity, outcome: outcome) }
+            return outcome
         case .renew: preconditionFailure("a renewal is not deduplicated")
         case .release(let claim): return release(claim, by: identity, into: &output)
         case .cancel(let request): return cancel(request, by: identity, into: &output)

@@ -112,6 +112,10 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case forcedSuccessRecorded
     /// The failure of a scheduled job was recorded.
     case jobFailureRecorded
+    /// A request stated the next run of its job.
+    case nextRunStated
+    /// A scheduled request without a next run removed the one that another occurrence had stated.
+    case nextRunCleared
     /// A new job took the place of an old one, because a limit was reached.
     case jobEvicted
     /// The run of a new job was refused, because a limit was reached and no job could be evicted.

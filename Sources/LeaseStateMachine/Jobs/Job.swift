@@ -9,9 +9,10 @@ struct Job: Sendable {
     let owner: [UInt8]
     /// See ``JobView/period``.
     var period = Nanoseconds.zero
-    /// When the last success ended. Without a success, when the first failure ended.
+    /// When the last success ended, from level 3 on without backfills. Before any success: when the first run was
+    /// granted, or below level 3 when it ended.
     var awaitedSince: LogTime
-    /// When the last run ended, with or without success.
+    /// When the last run ended, with or without success. Without a run, when the first one was requested.
     var lastRunAt: LogTime
     var lastSuccess: JobRun?
     var lastFailure: JobRun?
@@ -21,13 +22,15 @@ struct Job: Sendable {
     var failures: [FailedAttempts] = []
     /// Nil until the first run at level 2.
     var ledger: Ledger?
+    /// Only from level 3 on, and only with a ``ledger``.
+    var nextRun: NextRun?
 
     /// What a job remembers from level 2 on, so that catching up on old occurrences misleads nobody.
     struct Ledger: Sendable {
         /// The token of the newest success of a scheduled run, or zero. It never leaves ``Job/completions``.
         var scheduledSuccess = FencingToken(0)
         /// See ``Job/unrepaired``.
-        var unrepaired: [String] = []
+        var unrepaired: [UnrepairedFailure] = []
         /// The hashes of the occurrences that have left ``Job/completions``, oldest first.
         var olderCompletions: [UInt64] = []
 
@@ -38,23 +41,25 @@ struct Job: Sendable {
         }
     }
 
-    /// The failed occurrences that keep the job failing, oldest first. At level 1, only the last run counts.
-    var unrepaired: [String] {
-        if let ledger { return ledger.unrepaired }
-        guard let lastFailure, JobView.hasLastRunFailed(success: lastSuccess, failure: lastFailure) else { return [] }
-        return [lastFailure.tenure.occurrence]
-    }
-
-    /// Whether the job fails only because of the first failure of this occurrence.
-    func hasFailedOnlyOnce(at occurrence: String) -> Bool {
-        unrepaired == [occurrence] && failures.contains(FailedAttempts(occurrence, count: 1))
-    }
+    /// False for a job whose first run has only been requested.
+    var hasEndedRun: Bool { lastSuccess != nil || lastFailure != nil }
 
     /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
-    var overdueAt: LogTime { period == .zero ? .never : awaitedSince + period / 4 * 5 }
+    static func timeUntilOverdue(period: Nanoseconds) -> Nanoseconds { period / 4 * 5 }
+
+    /// A first run that has not ended is judged by its claim instead.
+    var overdueAt: LogTime {
+        period == .zero || !hasEndedRun ? .never : awaitedSince + Self.timeUntilOverdue(period: period)
+    }
+
+    /// From this time on, the job is missed, unless a run holds its lease or waits for it.
+    var missedAt: LogTime { nextRun.map { $0.dueAt + NextRun.allowedDelay } ?? .never }
 
     /// From this time on, a new job may take the place of this one. Before, its last occurrence may still be started.
-    var evictableAt: LogTime { lastRunAt + (period == .zero ? Limits.jobPeriod.upperBound : period / 4 * 5) }
+    var evictableAt: LogTime {
+        let inactiveAt = lastRunAt + (period == .zero ? Limits.jobPeriod.upperBound : period / 4 * 5)
+        return nextRun.map { max(inactiveAt, $0.dueAt + NextRun.retention) } ?? inactiveAt
+    }
 
     func completion(of occurrence: RawSpan) -> Completion? {
         if let run = completions.first(where: { occurrence.equals(text: $0.occurrence) }) { return run }
@@ -69,47 +74,28 @@ struct Job: Sendable {
     }
 
     /// Adds a run that ends now.
-    /// - Parameter period: The period that the run has named, or zero. A run with a period is *scheduled*, unless it is
-    ///   forced.
-    mutating func record(_ run: JobRun, hasSucceeded: Bool, period: Nanoseconds, at time: LogTime) {
+    mutating func record(_ run: JobRun, hasSucceeded: Bool, terms: JobTerms, at time: LogTime, hasLevel3: Bool) {
         lastRunAt = time
-        if hasSucceeded { (lastSuccess, awaitedSince) = (run, time) } else { lastFailure = run }
-        if period > .zero, self.period == .zero || hasSucceeded && !run.isForced { self.period = period }
-        updateLedger(after: run, hasSucceeded: hasSucceeded, isScheduled: period > .zero && !run.isForced)
+        if hasSucceeded { lastSuccess = run } else { lastFailure = run }
+        let isBackfill = hasLevel3 && period > .zero && terms.period == .zero
+        if hasSucceeded, !isBackfill { awaitedSince = time }
+        // The period of a forced run counts if it comes from a schedule. A forced success on Friday must get the weekend.
+        let isPeriodTrusted = !run.isForced || run.tenure.occurrence.withBytes { nextRun?.isStated(by: $0) == true }
+        if terms.period > .zero, period == .zero || (hasSucceeded && isPeriodTrusted) { period = terms.period }
+        if terms.isScheduled, hasSucceeded { ledger?.scheduledSuccess = run.tenure.token }
+        if hasSucceeded {
+            repairFailures(by: run.tenure, terms: terms, hasLevel3: hasLevel3)
+        } else {
+            addFailure(of: run.tenure, terms: terms, hasLevel3: hasLevel3)
+        }
         if !run.isForced { recordAttempt(run.tenure, hasSucceeded: hasSucceeded) }
-    }
-
-    /// A periodic job fails until the failed occurrence, a later scheduled run or a forced run has succeeded. A job
-    /// without a period is judged by its last run.
-    private mutating func updateLedger(after run: JobRun, hasSucceeded: Bool, isScheduled: Bool) {
-        guard var ledger else { return }
-        let occurrence = run.tenure.occurrence
-        if isScheduled, hasSucceeded { ledger.scheduledSuccess = run.tenure.token }
-        if period == .zero || (run.isForced && hasSucceeded) {
-            ledger.unrepaired = hasSucceeded ? [] : [occurrence]
-        } else if hasSucceeded {
-            ledger.unrepaired.removeAll { $0 == occurrence || (isScheduled && !Self.isDate($0, after: occurrence)) }
-        } else if !ledger.unrepaired.contains(occurrence), occurrence.withBytes({ completion(of: $0) }) == nil {
-            // A finished occurrence, which only a forced run repeats, needs no repair. No catch-up displaces an entry.
-            if ledger.unrepaired.count == Limits.occurrencesPerJob, isScheduled { ledger.unrepaired.removeFirst() }
-            if ledger.unrepaired.count < Limits.occurrencesPerJob { ledger.unrepaired.append(occurrence) }
-        }
-        self.ledger = ledger
-    }
-
-    /// Whether both occurrences begin with a year, like those of schedules, and the first one is later. A run that has
-    /// waited can end after the run of a later occurrence.
-    private static func isDate(_ occurrence: String, after other: String) -> Bool {
-        func hasYear(_ text: String) -> Bool {
-            text.utf8.prefix(4).allSatisfy(\.isDigit) && text.utf8.dropFirst(4).first == UInt8(ascii: "-")
-        }
-        return hasYear(occurrence) && hasYear(other) && other.utf8.lexicographicallyPrecedes(occurrence.utf8)
     }
 
     /// Gives a job of level 1 its ledger. That level does not mark scheduled runs, so the newest success counts as one.
     mutating func beginLedger() {
         let scheduled = period == .zero ? nil : completions.first?.token
-        ledger = Ledger(scheduledSuccess: scheduled ?? FencingToken(0), unrepaired: unrepaired)
+        ledger = Ledger(
+            scheduledSuccess: scheduled ?? FencingToken(0), unrepaired: unrepaired.map { UnrepairedFailure($0) })
     }
 
     /// Makes room in ``completions``. The oldest one leaves, unless it is the newest scheduled success.
@@ -162,7 +148,7 @@ struct Job: Sendable {
         return hash.value
     }
 
-    /// All that level 2 adds to a job, as a snapshot stores it. Empty without a ledger.
+    /// All that levels 2 and 3 add to a job, as a snapshot stores it. Empty without a ledger.
     var encodedLedger: [UInt8] {
         guard let ledger else { return [] }
         var bytes: [UInt8] = []
@@ -170,9 +156,16 @@ struct Job: Sendable {
         lastSuccess?.details.encode(into: &bytes)
         lastFailure?.details.encode(into: &bytes)
         bytes.append(uint64: ledger.scheduledSuccess.rawValue)
-        bytes.append(occurrences: ledger.unrepaired)
+        bytes.append(occurrences: unrepaired)
         bytes.append(uint16: UInt16(ledger.olderCompletions.count))
         for hash in ledger.olderCompletions { bytes.append(uint64: hash) }
+        guard nextRun != nil || ledger.unrepaired.contains(where: { $0.request.rawValue > 0 }) else { return bytes }
+        for failure in ledger.unrepaired {
+            bytes.append(uint64: failure.request.rawValue)
+            bytes.append(failure.hasPeriod ? 1 : 0)
+        }
+        bytes.append(nextRun == nil ? 0 : 1)
+        nextRun?.encode(into: &bytes)
         return bytes
     }
 }

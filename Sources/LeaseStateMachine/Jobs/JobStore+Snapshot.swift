@@ -69,7 +69,7 @@ extension SnapshotLoader {
         guard JobTerms(period: period).isValid, awaitedSince <= lastRunAt, lastRunAt <= machine.logTime
         else { throw SnapshotItemError("invalid period or time of a job") }
         let runs = [job.lastSuccess, job.lastFailure].compactMap { $0?.tenure }
-        guard !runs.isEmpty, (runs + job.completions).allSatisfy({ isValid(run: $0) }),
+        guard job.hasEndedRun || machine.settings.hasLevel3, (runs + job.completions).allSatisfy({ isValid(run: $0) }),
             job.failures.allSatisfy({ $0.count > 0 && JobRequest($0.occurrence).isValid })
         else {
             throw SnapshotItemError("invalid run of a job")
@@ -80,14 +80,26 @@ extension SnapshotLoader {
     private func readLedger(_ body: inout ByteReader, into job: inout Job) throws {
         job.lastSuccess?.details = try EndDetails(decoding: &body)
         job.lastFailure?.details = try EndDetails(decoding: &body)
-        var ledger = Job.Ledger(scheduledSuccess: FencingToken(try body.uint64()), unrepaired: try body.occurrences())
+        var ledger = Job.Ledger(
+            scheduledSuccess: FencingToken(try body.uint64()),
+            unrepaired: try body.occurrences().map { UnrepairedFailure($0) })
         let count = Int(try body.uint16())
         guard count <= Limits.hashedOccurrencesPerJob, ledger.unrepaired.count <= Limits.occurrencesPerJob,
-            ledger.unrepaired.allSatisfy({ JobRequest($0).isValid })
+            ledger.unrepaired.allSatisfy({ JobRequest($0.occurrence).isValid })
         else { throw SnapshotItemError("job exceeds a limit") }
         ledger.olderCompletions.reserveCapacity(count)
         for _ in 0..<count { ledger.olderCompletions.append(try body.uint64()) }
-        job.ledger = ledger
+        defer { job.ledger = ledger }
+        guard machine.settings.hasLevel3, body.remaining > 0 else { return }
+        for position in ledger.unrepaired.indices {
+            ledger.unrepaired[position].request = ClaimID(try body.uint64())
+            ledger.unrepaired[position].hasPeriod = try body.byte() != 0
+        }
+        guard try body.byte() != 0 else { return }
+        let dueAt = LogTime(try body.uint64())
+        guard dueAt <= machine.logTime + Limits.nextRun else { throw SnapshotItemError("invalid next run of a job") }
+        job.nextRun = NextRun(
+            dueAt: dueAt, dueAtWallTime: WallTime(try body.uint64()), occurrenceHash: try body.uint64())
     }
 
     private func isValid(run: Completion) -> Bool {

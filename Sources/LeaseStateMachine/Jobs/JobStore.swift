@@ -1,7 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// All scheduled jobs, with indexes by name, by the time at which they are overdue, and in the order of eviction.
+/// All scheduled jobs, with indexes by name, by the times at which they are overdue and missed, and in the order of eviction.
 ///
 /// A copy shares its memory with the original. The first change after a copy takes O(jobs) for the references.
 struct JobStore: Sendable {
@@ -12,6 +12,7 @@ struct JobStore: Sendable {
     /// An identity has no control characters, so the zero ends it.
     private var byOwnerAndEviction = JobOrder { $0.owner + [0] + $0.evictionKey }
     private var byOverdueTime = TimeIndex<Job>()
+    private var byMissedTime = TimeIndex<Job>()
     /// The number and weight of the jobs of each identity.
     private(set) var identityUsage: IdentityUsage
     /// The number of jobs with an unrepaired failure.
@@ -60,6 +61,16 @@ struct JobStore: Sendable {
         return count
     }
 
+    /// Counts the jobs that have reached ``Job/missedAt``, and meet a condition.
+    func count(missedAt time: LogTime, where isIncluded: (Job) -> Bool) -> Int {
+        var count = 0
+        byMissedTime.visit(through: time.rawValue) { slot in
+            if let job = jobs[slot.index], isIncluded(job) { count += 1 }
+            return true
+        }
+        return count
+    }
+
     // MARK: Changes
 
     /// Adds a job, or replaces the one with the same name.
@@ -74,8 +85,9 @@ struct JobStore: Sendable {
         byName.insert(job, at: slot, in: jobs)
         byEviction.insert(job, at: slot, in: jobs)
         byOwnerAndEviction.insert(job, at: slot, in: jobs)
-        // This index is only counted, so the order of equal times does not matter.
+        // These indexes are only counted, so the order of equal times does not matter.
         byOverdueTime.insert(slot, key: job.overdueAt.rawValue, tie: 0)
+        byMissedTime.insert(slot, key: job.missedAt.rawValue, tie: 0)
         unsafe identityUsage.add(count: 1, bytes: job.weight, for: job.owner.span.bytes)
         if !job.unrepaired.isEmpty { failingCount += 1 }
         digest &+= job.digest
@@ -89,6 +101,7 @@ struct JobStore: Sendable {
         byEviction.remove(job, at: slot)
         byOwnerAndEviction.remove(job, at: slot)
         byOverdueTime.remove(slot)
+        byMissedTime.remove(slot)
         unsafe identityUsage.add(count: -1, bytes: -job.weight, for: job.owner.span.bytes)
         if !job.unrepaired.isEmpty { failingCount -= 1 }
         digest &-= job.digest
@@ -97,7 +110,7 @@ struct JobStore: Sendable {
 
     /// Returns a description of each violated invariant.
     func violations() -> [String] {
-        var violations = byOverdueTime.violations()
+        var violations = byOverdueTime.violations() + byMissedTime.violations()
         var (sum, stored): (UInt128, Int) = (0, 0)
         for case (let index, let job?) in jobs.enumerated() {
             let slot = JobSlot(UInt32(index))
@@ -105,11 +118,14 @@ struct JobStore: Sendable {
             let isIndexed = [byName, byEviction, byOwnerAndEviction].allSatisfy { order in
                 unsafe order.slot(withKey: order.key(job).span.bytes, in: jobs) == slot
             }
-            if !isIndexed || byOverdueTime.entry(of: slot)?.key != job.overdueAt.rawValue {
+            let times = [byOverdueTime, byMissedTime].map { $0.entry(of: slot)?.key }
+            if !isIndexed || times != [job.overdueAt.rawValue, job.missedAt.rawValue] {
                 violations.append("the job in slot \(slot) is missing in an index")
             }
         }
-        let counts = [byName.count, byEviction.count, byOwnerAndEviction.count, byOverdueTime.count]
+        let counts = [
+            byName.count, byEviction.count, byOwnerAndEviction.count, byOverdueTime.count, byMissedTime.count,
+        ]
         if counts.contains(where: { $0 != stored }) { violations.append("\(stored) jobs have \(counts) index entries") }
         if failingCount != jobs.count(where: { $0?.unrepaired.isEmpty == false }) {
             violations.append("the number of failing jobs is wrong")

@@ -9,8 +9,24 @@ extension StateMachine {
     }
 
     /// The number of jobs that have not succeeded for a period and a quarter.
-    /// - Complexity: O(overdue jobs).
-    package var overdueJobCount: Int { jobStore.overdueCount(at: logTime) }
+    /// - Complexity: O(overdue jobs + running jobs × log jobs).
+    package var overdueJobCount: Int {
+        var count = jobStore.overdueCount(at: logTime)
+        guard var cursor = runningJobsCursor(prefix: RawSpan(), after: RawSpan()) else { return count }
+        while let run = nextRunningJob(&cursor, prefix: RawSpan()) {
+            guard overdueTime(ofFirstRun: run) <= logTime else { continue }
+            let job = jobStore.job(named: claimStore.name(ofLease: claimStore.claims[run].lease))
+            if job?.hasEndedRun != true { count += 1 }
+        }
+        return count
+    }
+
+    /// When a job is overdue if this holder is its first run.
+    private func overdueTime(ofFirstRun run: ClaimSlot) -> LogTime {
+        let period = claimStore.details(ofClaim: run).job.period
+        guard period > .zero else { return .never }
+        return (settings.hasLevel3 ? claimStore.claims[run].grantedAt : logTime) + Job.timeUntilOverdue(period: period)
+    }
 
     /// The number of jobs with an unrepaired failure.
     ///
@@ -61,7 +77,7 @@ extension StateMachine {
 
         jobStore.visit(prefix: prefix, after: after) { job in
             let run = advanceRuns(to: job)
-            if !page.hasMore { append(view(of: job, running: run)) }
+            if !page.hasMore, includesFirstRuns || job.hasEndedRun { append(view(of: job, running: run)) }
             return !page.hasMore
         }
         _ = advanceRuns(to: nil)
@@ -76,7 +92,7 @@ extension StateMachine {
     private func nextRunningJob(_ cursor: inout OrderedIndex.Cursor, prefix: RawSpan) -> ClaimSlot? {
         while let lease = claimStore.runningJobs.next(&cursor), claimStore.name(ofLease: lease).hasPrefix(prefix) {
             let run = claimStore.leases[lease].holders.first
-            if claimStore.claims[run].deadline > logTime, !isRestored(claimStore.claims[run].id) { return run }
+            if isLiveRun(run) { return run }
         }
         return nil
     }
@@ -88,11 +104,15 @@ extension StateMachine {
     }
 
     private func view(of job: Job, running run: ClaimSlot?) -> JobView {
+        var overdueAt = job.overdueAt
+        if !job.hasEndedRun { overdueAt = run.map(overdueTime(ofFirstRun:)) ?? .never }
+        // A job that has not begun yet has all its time left.
+        let overdueIn = overdueAt == .never ? Job.timeUntilOverdue(period: job.period) : overdueAt - logTime
         var view = JobView(
             name: String(decoding: job.name, as: UTF8.self), period: job.period, lastSuccess: job.lastSuccess,
-            lastFailure: job.lastFailure, done: job.completions.map(\.occurrence),
-            overdueIn: job.period == .zero ? .zero : job.overdueAt - logTime)
+            lastFailure: job.lastFailure, done: job.completions.map(\.occurrence), overdueIn: overdueIn)
         view.unrepaired = job.unrepaired
+        view.nextRun = job.nextRun.map { NextRunView(dueAt: $0.dueAtWallTime, isMissed: isMissed(job)) }
         view.running = run.map { run in
             RunningJob(
                 claimID: claimStore.claims[run].id, token: claimStore.claims[run].token,

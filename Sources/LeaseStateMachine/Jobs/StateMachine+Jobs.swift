@@ -92,9 +92,10 @@ extension StateMachine {
                 name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.identity(ofClaim: slot).array,
                 awaitedSince: logTime, lastRunAt: logTime)
         if settings.hasLevel2, job.ledger == nil { job.beginLedger() }
+        if settings.hasLevel3, !job.hasEndedRun { job.awaitedSince = claim.grantedAt }
         let run = JobRun(endingRun(of: slot), reason: end.reason, isForced: details.job.isForced, details: end.details)
         marks.hit(!hasSucceeded ? .jobFailureRecorded : run.isForced ? .forcedSuccessRecorded : .completionRecorded)
-        job.record(run, hasSucceeded: hasSucceeded, period: details.job.period, at: logTime)
+        job.record(run, hasSucceeded: hasSucceeded, terms: details.job, at: logTime, hasLevel3: settings.hasLevel3)
         jobStore.store(job)
     }
 

@@ -58,7 +58,9 @@ internal import LeaseholdBase
 ///                failure as ``JobRun``, count 1, each ``Completion``, count 1, each ``FailedAttempts``; after the tenures, in the
 ///                byte order of names. After a run at level 2, the ``EndDetails`` of the last success and the last
 ///                failure, the token of the newest scheduled success 8, count 1, each unrepaired occurrence with a
-///                two-byte length, count 2, each hash 8
+///                two-byte length, count 2, each hash 8. If level 3 has added anything: for each unrepaired occurrence, its
+///                claim 8 and whether it had a period 1; whether a next run follows 1, due 8 in log time and 8 in
+///                wall-clock time, hash of the occurrence that stated it 8
 ///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
 ///                two-byte length; after the jobs, in the byte order of names
 ///     end        total size of all payloads before this item 8, checksum of their checksums 4

@@ -143,6 +143,7 @@ extension StateMachine {
         work *= 2
         if command.job != nil {
             work += Work.jobRun * (jobStore.job(named: command.name) == nil ? 1 + expectedEvictionCount : 1)
+            if settings.hasLevel3 { work += Work.jobRun }
         }
         guard let lease = claimStore.lease(named: command.name) else { return work }
         return work + accessWork(lease, at: time) + grantWork(lease, at: time, pending)

@@ -34,6 +34,8 @@ struct AcquireOptions: Sendable {
     let use: LeaseUse
     /// Set for the run of a scheduled job.
     var job: JobRequest?
+    /// When the next run of that job is due.
+    var nextRunAt: MonotonicTime?
     /// A lost tenure that the cluster may still count as held. It is resumed if possible. Only for leases with
     /// unlimited capacity.
     var previousLease: HeldLease?
@@ -60,7 +62,7 @@ struct AcquireOptions: Sendable {
         var acquire = acquire(holder: holder)
         acquire.wantsRecord = use != .registration
         acquire.worker = worker
-        return AcquireRequest(acquire: acquire, previous: previousLease, use: use)
+        return AcquireRequest(acquire: acquire, previous: previousLease, use: use, nextRunAt: nextRunAt)
     }
 }
 
@@ -73,6 +75,7 @@ struct AcquireRequest: CallRequest {
     let acquire: Acquire
     let previous: HeldLease?
     let use: LeaseUse
+    var nextRunAt: MonotonicTime?
 
     var traits: CallTraits {
         let waitsForever = acquire.wait == .forever
@@ -89,7 +92,8 @@ struct AcquireRequest: CallRequest {
     func submit(
         to engine: inout ClientEngine, timeout: Nanoseconds, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        try engine.loop.cores[0].acquire(acquire, isManaged: true, resuming: previous, timeout: timeout, now: now)
+        try engine.loop.cores[0].acquire(
+            acquire, isManaged: true, resuming: previous, nextRunAt: nextRunAt, timeout: timeout, now: now)
     }
 
     func convert(_ answer: RequestAnswer, of call: Call, in engine: inout ClientEngine) throws(LeaseholdError) -> Answer

@@ -1,10 +1,11 @@
-package import LeaseModel
+internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdClientCore
 internal import LeaseholdSystem
 
 /// How a run gets its occurrence, for `runJob` and `leasehold run`.
 package enum JobSchedule {
+    case cron(String, zone: String)
     case calendar(CalendarPeriod, at: String?, zone: String?)
     case named(String)
 
@@ -24,46 +25,58 @@ package enum JobSchedule {
         }
     }
 
-    /// With one period, at most two runs of a job pile up on a machine.
-    package var defaultWait: Nanoseconds {
-        if case .calendar(let period, _, _) = self { period.length } else { .seconds(86_400) }
-    }
-
-    /// The request of a run that starts at a time. All its acquires must use it, however long they wait.
-    package func request(
+    /// The run that starts at a time. All its acquires must use it, however long they wait.
+    package func run(
         at time: WallTime, maxAttempts: Int?, isForced: Bool, spelling: Spelling = .parameters
-    ) throws(LeaseholdError) -> JobRequest {
+    ) throws(LeaseholdError) -> ScheduledRun {
         guard maxAttempts != 0, let limit = UInt16(exactly: maxAttempts ?? 0) else {
             throw .refused(.argumentInvalid("the maximum of attempts must be from 1 to \(UInt16.max)"))
         }
+        var run = try run(at: time, spelling: spelling)
+        run.request.terms.maxAttempts = limit
+        run.request.terms.isForced = isForced
+        return run
+    }
+
+    private func run(at time: WallTime, spelling: Spelling) throws(LeaseholdError) -> ScheduledRun {
         switch self {
+        case .cron(let expression, let zone):
+            let rules = try Self.rules(ofZone: zone)
+            do throws(CronError) { return try CronSchedule(expression).run(at: time, in: rules) } catch {
+                throw .refused(.argumentInvalid("the schedule '\(printable(expression))' \(error.cause)"))
+            }
         case .calendar(let period, let firing, let zone):
-            if firing == nil, period.needsFiringTime {
-                let missing = spelling.options(at: period.exampleFiringTime, zone: zone == nil ? "Europe/Berlin" : nil)
-                throw .refused(
-                    .argumentInvalid(
-                        "a period above an hour needs the time and the zone in which your scheduler fires, or runs "
-                            + "could be skipped: add yours, as in \(missing). If the job has run before, also run "
-                            + "leasehold job forget between two runs"))
-            }
-            // Schedulers fire in local time. In another zone, a retry could take the place of the next run.
-            guard firing == nil || zone != nil else {
-                throw .refused(
-                    .argumentInvalid(
-                        "a firing time needs a zone: add the time zone of your scheduler, as in "
-                            + "\(spelling.options(at: nil, zone: "UTC")) or "
-                            + spelling.options(at: nil, zone: "Europe/Berlin")))
-            }
+            try Self.checkCompleteness(of: period, at: firing, zone: zone, spelling: spelling)
             let rules = try Self.rules(ofZone: zone ?? "UTC")
             var occurrence = period.occurrence(ofRunAt: time, in: rules)
             if let firing { occurrence = try Self.parse(firing, in: period).occurrence(at: time, in: rules) }
-            return JobRequest(occurrence, period: period.length, maxAttempts: limit, isForced: isForced)
+            return ScheduledRun(occurrence, period: period.length)
         case .named(let occurrence):
-            let request = JobRequest(occurrence, maxAttempts: limit, isForced: isForced)
-            if request.isValid { return request }
+            if JobRequest(occurrence).isValid { return ScheduledRun(occurrence) }
             throw .refused(
                 .argumentInvalid(
                     "an occurrence must have 1 to \(Limits.occurrenceBytes) bytes, and no control characters"))
+        }
+    }
+
+    private static func checkCompleteness(
+        of period: CalendarPeriod, at firing: String?, zone: String?, spelling: Spelling
+    ) throws(LeaseholdError) {
+        if firing == nil, period.needsFiringTime {
+            let missing = spelling.options(at: period.exampleFiringTime, zone: zone == nil ? "Europe/Berlin" : nil)
+            throw .refused(
+                .argumentInvalid(
+                    "a period above an hour needs the time and the zone in which your scheduler fires, or runs "
+                        + "could be skipped: add yours, as in \(missing). If the job has run before, also run "
+                        + "leasehold job forget between two runs"))
+        }
+        // Schedulers fire in local time. In another zone, a retry could take the place of the next run.
+        guard firing == nil || zone != nil else {
+            throw .refused(
+                .argumentInvalid(
+                    "a firing time needs a zone: add the time zone of your scheduler, as in "
+                        + "\(spelling.options(at: nil, zone: "UTC")) or "
+                        + spelling.options(at: nil, zone: "Europe/Berlin")))
         }
     }
 
@@ -79,10 +92,12 @@ package enum JobSchedule {
     /// Reads the database each time, so that a program sees its updates.
     private static func rules(ofZone name: String) throws(LeaseholdError) -> ZoneRules {
         if name == "UTC" { return .utc }
-        // The database has these two names, but as fixed offsets. A scheduler in their regions fires an hour earlier in
+        // The database has these names, but as fixed offsets. A scheduler in their regions fires an hour earlier in
         // summer, which could fall into the previous occurrence.
-        if ["est", "mst"].contains(name.asciiLowercased) {
-            let region = name.asciiLowercased == "est" ? "America/New_York" : "America/Denver or America/Phoenix"
+        let regions = [
+            ("est", "America/New_York"), ("mst", "America/Denver or America/Phoenix"), ("gmt", "UTC or Europe/London"),
+        ]
+        if let (_, region) = regions.first(where: { $0.0 == name.asciiLowercased }) {
             throw .refused(
                 .argumentInvalid(
                     "the time zone '\(name)' has no daylight saving time: use the region of your scheduler, such as "

@@ -59,10 +59,31 @@ extension LeaseClient {
             WorkOptions(grace, progressTimeout, onLoss, timeout), body)
     }
 
+    /// Runs a body once for each time of a cron expression, on one of several clients.
+    ///
+    /// Your scheduler must make the call at those times. The call belongs to the latest scheduled time, such as
+    /// `2026-12-29T09:00Z`, and tells the cluster when the next run is due. If no client asks for that run, the job is
+    /// ``ScheduledJob/isMissed``.
+    ///
+    /// `schedule` has the five fields of crontab(5), such as `0 9 * * 1-5`, or is a word such as `@daily`. `zone` is the
+    /// time zone of your scheduler. The default wait is the time between this scheduled time and the next. Everything
+    /// else is as in ``runJob(_:oncePer:at:zone:maxAttempts:force:ttl:wait:grace:progressTimeout:onLoss:timeout:_:)``.
+    @discardableResult
+    public func runJob<Value>(
+        _ name: String, schedule: String, zone: String, maxAttempts: Int? = nil, force: Bool = false,
+        ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .zero,
+        progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
+    ) async throws -> JobResult<Value> {
+        try await runJob(
+            name, .cron(schedule, zone: zone), maxAttempts, force, ttl, wait,
+            WorkOptions(grace, progressTimeout, onLoss, timeout), body)
+    }
+
     /// Runs a body once for an occurrence that you name, such as `2026-Q4`, on one of several clients.
     ///
-    /// The occurrence has 1 to 64 bytes without control characters. The cluster remembers the last 408 that have
-    /// succeeded. The default wait is one day. Everything else is as in
+    /// The occurrence has 1 to 64 bytes without control characters. Never reuse it: the cluster remembers the last 408
+    /// that have succeeded. The default wait is one day. Everything else is as in
     /// ``runJob(_:oncePer:at:zone:maxAttempts:force:ttl:wait:grace:progressTimeout:onLoss:timeout:_:)``.
     @discardableResult
     public func runJob<Value>(
@@ -83,10 +104,10 @@ extension LeaseClient {
     ) async throws -> JobResult<Value> {
         // The calendar of a simulated cluster advances with its clock.
         let now = thread.environment?.date ?? SystemClocks.wall
-        let job = try schedule.request(at: now, maxAttempts: maxAttempts, isForced: isForced)
-        var options = AcquireOptions(
-            name, ttl, [], wait.resolved(period: Duration(schedule.defaultWait)), for: .scoped)
-        options.job = job
+        let run = try schedule.run(at: now, maxAttempts: maxAttempts, isForced: isForced)
+        var options = AcquireOptions(name, ttl, [], wait.resolved(period: Duration(run.defaultWait)), for: .scoped)
+        options.job = run.request
+        options.nextRunAt = run.nextRunIn.map { thread.now + $0 }
         let answer: AcquireRequest.Answer
         do throws(LeaseholdError) { answer = try await acquireUnlessDone(options, work.timeout) } catch {
             throw error.forCaller
@@ -96,7 +117,7 @@ extension LeaseClient {
             return .skipped(ScheduledJob.Run(JobRun(success, reason: .released, isForced: false)))
         case .granted(let tenure):
             let value = try await runScoped(body, under: tenure, work, recordsSuccess: true)
-            return .ran(value, occurrence: job.occurrence)
+            return .ran(value, occurrence: run.request.occurrence)
         }
     }
 }

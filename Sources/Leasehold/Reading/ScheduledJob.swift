@@ -5,7 +5,7 @@ internal import LeaseholdWire
 
 /// Work that runs once for each occurrence, with its last success and its last failure.
 ///
-/// The cluster knows a job from the start of its first run, until ``LeaseAdministrator/forgetJob(_:timeout:)``.
+/// The cluster knows a job from its first run on, until ``LeaseAdministrator/forgetJob(_:timeout:)``.
 public struct ScheduledJob: Hashable, Sendable {
     /// One run of a job.
     public struct Run: Hashable, Sendable {
@@ -77,21 +77,26 @@ public struct ScheduledJob: Hashable, Sendable {
 
     /// The name of the job's lease.
     public let name: String
-    /// The time between occurrences, with 31 days for a month. Nil if no run had a period: the job is never overdue.
+    /// The time from the last scheduled success to the next occurrence. For ``JobPeriod/month``, it is 31 days. Nil if
+    /// no run had a period: the job is never overdue.
     public let period: Duration?
+    /// When the next run is due. Nil unless the job's runs state that, as those with a cron expression do.
+    public let nextRunAt: WallClockTime?
+    /// Whether the next run was due 15 minutes ago, and no client has asked for it.
+    public let isMissed: Bool
     /// The last run that succeeded.
     public let lastSuccess: Run?
     /// The last run that failed or lost its lease. It stays after a later success.
     public let lastFailure: Run?
     /// The run that is in progress.
     public let running: ActiveRun?
-    /// Whether a failure is not repaired yet. A periodic job fails until the failed occurrence, a later scheduled run or
-    /// a forced run has succeeded. A job without a period is judged by its last run.
+    /// Whether a failure is not repaired yet. A periodic job fails until the failed occurrence, or a later run with a
+    /// schedule, has succeeded. A job without a period is judged by its last run.
     public let isFailing: Bool
     /// The failed occurrences that keep the job failing, oldest first.
     public let unrepaired: [String]
-    /// Whether a period and a quarter have passed since the last success. Without a success, the time counts from the
-    /// first failure.
+    /// Whether a period and a quarter have passed since the last success that was no backfill. Without a success,
+    /// the time counts from the grant of the first run.
     public let isOverdue: Bool
     /// Up to eight occurrences that have succeeded, newest first. Their runs are skipped, as are those of 400 older
     /// occurrences that the cluster remembers only as hashes.
@@ -103,6 +108,8 @@ public struct ScheduledJob: Hashable, Sendable {
         (name, period, done) = (job.name, job.period == .zero ? nil : Duration(job.period), job.done)
         (lastSuccess, lastFailure) = (job.lastSuccess.map(Run.init), job.lastFailure.map(Run.init))
         (isFailing, isOverdue) = (job.isFailing, job.isOverdue)
+        nextRunAt = job.nextRun.map { WallClockTime($0.dueAt) }
+        isMissed = job.isMissed
         running = job.running.map(ActiveRun.init)
         unrepaired = job.unrepairedOccurrences
         self.pauses = [LeasePause](pauses, covering: job.name)
@@ -144,7 +151,7 @@ extension LeaseClient {
 }
 
 extension LeaseAdministrator {
-    /// Forgets a scheduled job that was retired, so that it is no longer overdue.
+    /// Forgets a scheduled job that was retired, so that it is no longer missed or overdue.
     ///
     /// A job that is still scheduled runs at its next request, even for an occurrence that has succeeded.
     /// - Parameters:

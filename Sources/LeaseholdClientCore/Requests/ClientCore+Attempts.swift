@@ -227,7 +227,7 @@ extension ClientCore {
     private mutating func numberAndEncode(_ request: RequestIndex, for endpoint: EndpointIndex) {
         let sender = RequestMessage.Sender(
             instance: instance, nonce: nonce, identity: connections.identity(at: endpoint),
-            newestLogTime: cluster.newestLogTime)
+            newestLogTime: cluster.newestLogTime, now: context.now)
         requests.encode(request, from: sender)
     }
 

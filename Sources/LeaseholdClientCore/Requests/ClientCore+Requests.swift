@@ -38,9 +38,10 @@ extension ClientCore {
     /// - Parameter previous: A lost tenure of the same lease, which the cluster may still count as held: log time
     ///   stands still without a leader. If so, the client manages it again under the same token. Only for leases with
     ///   unlimited capacity. The work under an exclusive lease may not have stopped completely (trap 60).
+    /// - Parameter nextRunAt: For the run of a job with a period: when its next run is due.
     package mutating func acquire(
-        _ acquire: Acquire, isManaged: Bool, resuming previous: HeldLease? = nil, timeout: Nanoseconds? = nil,
-        now: MonotonicTime
+        _ acquire: Acquire, isManaged: Bool, resuming previous: HeldLease? = nil, nextRunAt: MonotonicTime? = nil,
+        timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard isAcquiring else { throw .shutDown }
         if let refusal = Self.refusal(of: acquire, within: limits) { throw .invalid(refusal) }
@@ -54,6 +55,7 @@ extension ClientCore {
             acquire.waitingTTL = ClientTiming.waitingTTL
         }
         let request = try requests.submit(acquire, isManaged: isManaged, timeout: timeout, now: now)
+        requests[request].message.nextRunAt = nextRunAt
         if isManagedWaiter {
             // One silent node must not use up the time of a short wait.
             let attemptTimeout = Swift.min(configuration.attemptTimeout, requests[request].lifecycle.timeout / 2)
@@ -78,9 +80,9 @@ extension ClientCore {
     ///
     /// If the outcome is unknown, the client cancels the acquire (trap 66).
     package mutating func createClaim(
-        _ acquire: Acquire, timeout: Nanoseconds? = nil, now: MonotonicTime
+        _ acquire: Acquire, nextRunAt: MonotonicTime? = nil, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let request = try self.acquire(acquire, isManaged: false, timeout: timeout, now: now)
+        let request = try self.acquire(acquire, isManaged: false, nextRunAt: nextRunAt, timeout: timeout, now: now)
         if let index = requests.index(of: request) { requests[index].acquire.modify { $0.letCompleteInQueue() } }
         return request
     }

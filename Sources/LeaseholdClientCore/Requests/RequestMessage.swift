@@ -16,6 +16,7 @@ struct RequestMessage: Sendable {
         /// refuses the command, because its claim would not belong to the client.
         let identity: String
         let newestLogTime: LogTime
+        let now: MonotonicTime
     }
 
     private(set) var operation = RequestOperation.command
@@ -41,6 +42,9 @@ struct RequestMessage: Sendable {
 
     /// See ``Command/failureReason``. Nil if the command never had one, and empty once it was removed.
     private var failureReason: String?
+
+    /// When the next run of the job is due. Each attempt of the acquire states the time that is left.
+    var nextRunAt: MonotonicTime?
 
     var hadFailureReason: Bool { failureReason != nil }
 
@@ -116,10 +120,11 @@ struct RequestMessage: Sendable {
         if id == nil {
             encodeFirstAttempt(from: sender, &sequences)
         } else if callerID == nil {
-            // Only this field changes between attempts. With an old value, the cluster could refuse the request because of
+            // With an old value, the cluster could refuse the request because of
             // what it still remembers of this client, and would do so at every attempt.
             Command.setLowestUnanswered(sequences.lowestUnanswered, in: &body)
         }
+        if let nextRunAt, case .acquire = command { Command.setNextRunIn(nextRunAt - sender.now, in: &body) }
     }
 
     private mutating func encodeFirstAttempt(from sender: Sender, _ sequences: inout SequenceWindow) {
@@ -147,6 +152,7 @@ struct RequestMessage: Sendable {
             newestSeen: callerID?.newestSeen ?? sender.newestLogTime, identity: sender.identity)
         var encoded = Command(header, operation)
         if let failureReason { encoded.failureReason = failureReason }
+        if nextRunAt != nil, case .acquire = operation { encoded.nextRunIn = .zero }
         encoded.encode(into: &body)
     }
 

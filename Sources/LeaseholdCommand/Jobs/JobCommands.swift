@@ -10,14 +10,14 @@ extension Subcommand {
         name: "job list",
         parameters: [.optional("PREFIX")],
         flags: Flag.client,
-        summary: "Show scheduled jobs with their last success and failure.",
+        summary: "Show scheduled jobs with their last runs and their next run.",
         details: """
-            A job is listed from its first leasehold run with --once-per or --once-for.
-            Times are in UTC.
+            A job is listed from its first leasehold run with --schedule, --once-per
+            or --once-for. Times are in UTC.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold run cron/report --once-per day --at 03:00 --zone UTC -- true
+            leasehold run cron/report --schedule '0 3 * * *' --zone UTC -- true
             leasehold job list cron/
             """
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -38,12 +38,15 @@ extension Subcommand {
         }
         try arguments.output.write(.array(jobs.map { $0.json(pauses: pauses) })) {
             let showsRunning = jobs.contains { $0.running != nil }
+            let showsNextRun = jobs.contains { $0.nextRun != nil }
             var table = Table(
                 [.text("name"), .text("period"), .text("state"), .text("last success"), .text("last failure")]
-                    + (showsRunning ? [.text("running since")] : []))
+                    + (showsNextRun ? [.text("next run")] : []) + (showsRunning ? [.text("running since")] : []))
             for job in jobs {
-                let row = job.tableRow(isPaused: !pauses.covering(job.name).isEmpty)
-                table.append(row + (showsRunning ? [job.running?.text ?? ""] : []))
+                var row = job.tableRow(isPaused: !pauses.covering(job.name).isEmpty)
+                if showsNextRun { row.append(job.nextRun?.text ?? "") }
+                if showsRunning { row.append(job.running?.text ?? "") }
+                table.append(row)
             }
             return table.text + pauses.notice
         }
@@ -54,14 +57,14 @@ extension Subcommand {
         name: "job forget",
         parameters: [.required("NAME")],
         flags: Flag.client,
-        summary: "Forget a retired job, so that it is no longer overdue.",
+        summary: "Forget a retired job, so that it raises no more alerts.",
         details: """
             If the job is still scheduled, it runs at its next start, even for an occurrence
             that has already succeeded.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold run cron/retired --once-per day --at 03:00 --zone UTC -- true
+            leasehold run cron/retired --schedule '0 3 * * *' --zone UTC -- true
             leasehold job forget cron/retired
             """
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -82,6 +85,8 @@ extension Subcommand {
 extension JobView {
     fileprivate func tableRow(isPaused: Bool) -> [String] {
         let day = Nanoseconds.seconds(86_400)
+        // A library that knows only the next run sends the time until it, which differs slightly between runs.
+        let period = Nanoseconds.seconds((self.period + .milliseconds(500)).rawValue / 1_000_000_000)
         let isInDays = period > day && period.rawValue % day.rawValue == 0
         return [
             name, period == .zero ? "" : isInDays ? "\(period.rawValue / day.rawValue)d" : formatDuration(period),
@@ -96,10 +101,18 @@ extension JobView {
         let count = unrepairedOccurrences.count
         let named = count > 2 ? [unrepairedOccurrences[0], "\(count - 1) more"] : unrepairedOccurrences
         let failing = isLastFailure ? "failing" : "failing for \(named.joined(separator: " and "))"
-        let states = [(isOverdue, "overdue"), (isFailing, failing), (running != nil, "running"), (isPaused, "paused")]
-            .filter(\.0).map(\.1)
+        let states = [
+            (isMissed, "missed"), (isOverdue, "overdue"), (isFailing, failing), (running != nil, "running"),
+            (isPaused, "paused"),
+        ]
+        .filter(\.0).map(\.1)
         return states.isEmpty ? "ok" : states.joined(separator: ", ")
     }
+}
+
+extension NextRunView {
+    /// Rounded to a second, because the time is a few milliseconds before or after the scheduled minute.
+    fileprivate var text: String { calendarTime(WallTime(dueAt.rawValue &+ 500_000_000)) }
 }
 
 extension RunningJob {

@@ -47,12 +47,12 @@ extension Subcommand {
             let the resource check the fencing token. Never use sudo inside the command,
             because its processes could outlive the lease; write sudo leasehold run instead.
 
-            With --once-per, several machines can have the same crontab. One machine runs
+            With --schedule, several machines can have the same crontab. One machine runs
             the command, while the others wait for up to one period by default, and skip
             their runs if it succeeds. The command must tolerate a second run, because an
             outage can keep its success from being recorded.
 
-              0 3 * * *  /usr/bin/leasehold run cron/report --once-per day --at 03:00 --zone UTC -- report
+              0 3 * * *  /usr/bin/leasehold run cron/report --schedule '0 3 * * *' --zone UTC -- report
 
             Exits with the status of the command, or with 75 if the lease was not granted,
             79 if it was lost, and 124 after --max-hold.

@@ -23,6 +23,8 @@ struct RunOptions {
     /// With `--partitions`, the number of partitions in the group.
     let partitionCount: Int?
     let outerLeases = OuterLease.list(from: CurrentProcess.environment(OuterLease.variable) ?? "")
+    /// When the next run of a job is due.
+    let nextRunAt: MonotonicTime?
     let sendsTerminateFirst: Bool
     /// Whether the list of processes shows all descendants. Otherwise an empty list proves nothing.
     let seesDescendants: Bool
@@ -45,7 +47,8 @@ struct RunOptions {
             value: arguments.bytes("value") ?? [], capacity: try arguments.capacity(),
             lockDelay: try arguments.lockDelay(), budget: try arguments.budget(forLease: arguments.positionals[0]),
             job: job?.request)
-        wait = arguments.text("wait") == nil ? job?.defaultWait ?? .none : try arguments.wait()
+        nextRunAt = job?.nextRunIn.map { SystemClocks.monotonic + $0 }
+        wait = arguments.text("wait") == nil ? job.map { .upTo($0.defaultWait) } ?? .none : try arguments.wait()
         sendsTerminateFirst = try Self.readsTerminateFirst(arguments)
         stopGrace = try arguments.duration("grace") ?? CommandDeadlines.defaultGrace(ttl: ttl)
         grace = sendsTerminateFirst ? stopGrace : .zero
@@ -119,7 +122,7 @@ struct RunOptions {
         if names.contains("") { throw CommandError(.nameInvalid, "a NAME is empty; is a variable unset?") }
         func isGiven(_ flag: String) -> Bool { arguments.has(flag) || arguments.text(flag) != nil }
         if names.count > 1,
-            let flag = ["once-per", "once-for", "record", "budget-of", "partitions"].first(where: isGiven)
+            let flag = ["schedule", "once-per", "once-for", "record", "budget-of", "partitions"].first(where: isGiven)
         {
             throw CommandError(
                 .usage,
@@ -127,7 +130,8 @@ struct RunOptions {
             )
         }
         let singleCommandFlags = [
-            "wait", "once-per", "once-for", "capacity", "shared", "lock-delay", "max-hold", "budget-of", "held-exit",
+            "wait", "schedule", "once-per", "once-for", "capacity", "shared", "lock-delay", "max-hold", "budget-of",
+            "held-exit",
         ]
         if isGiven("partitions"), let flag = singleCommandFlags.first(where: isGiven) {
             throw CommandError(.usage, "--\(flag) cannot be combined with --partitions; leave it out")

@@ -134,8 +134,9 @@ extension Runner {
         for name in order.names.dropFirst(grants.count) {
             var request = request(for: name)
             request.wait = wait.standby.beginAcquire(now: SystemClocks.monotonic)
+            let nextRunAt = plan.nextRunAt
             let result = try perform(&wait) { (core, timeout, now) throws(SubmissionError) in
-                try core.acquire(request, isManaged: true, timeout: timeout, now: now)
+                try core.acquire(request, isManaged: true, nextRunAt: nextRunAt, timeout: timeout, now: now)
             }
             if case .done(.outcome(.refused(.alreadyDone(let completion)))) = result { return .alreadyDone(completion) }
             do throws(CommandError) { grants.append(try grant(of: name, in: result)) } catch { throw .failed(error) }

@@ -21,7 +21,7 @@ extension APIRoute {
             "components",
             .object([
                 ("schemas", .object(schemas)),
-                ("parameters", .object((retryFields + [reasonField]).map { ($0.name, $0.openAPI) })),
+                ("parameters", .object((retryFields + [reasonField, nextRunField]).map { ($0.name, $0.openAPI) })),
                 ("securitySchemes", .object(securitySchemes)),
             ])
         ),
@@ -58,7 +58,10 @@ extension APIRoute {
         var outsideBody = hasName ? [APIParameter("name", .name, "the lease, service or group", isRequired: true)] : []
         if !hasJSONBody { outsideBody += parameters }
         let mayRelease = operation == .release || operation == .putRecord || operation == .deleteRecord
-        let shared = ((method.isSafe ? [] : Self.retryFields) + (mayRelease ? [Self.reasonField] : [])).map {
+        var fields = method.isSafe ? [] : Self.retryFields
+        if mayRelease { fields.append(Self.reasonField) }
+        if operation == .acquire { fields.append(Self.nextRunField) }
+        let shared = fields.map {
             JSON.object([("$ref", .string("#/components/parameters/\($0.name)"))])
         }
         let mayWait = operation == .acquire || operation == .renew
@@ -90,6 +93,10 @@ extension APIRoute {
     private static let reasonField = APIParameter(
         "Leasehold-Failure-Reason", .pattern("^.*$"),
         "with a release: why the work has failed. The history keeps the first \(Limits.failureReasonBytes) bytes")
+
+    private static let nextRunField = APIParameter(
+        "Leasehold-Next-Run", .pattern("^([0-9]+(ms|s|m|h|d))+$"),
+        "with occurrence and period: the time until the job's next run, such as 72h, to report a missed run")
 
     private var requestName: String { APISchema.typeName(signature.id) + "Request" }
 

@@ -183,7 +183,8 @@ package struct APIRoute: Sendable {
                 APIParameter("limit", .number(1...1_000), "the most jobs to return (default 1000)"),
             ]),
         APIRoute(
-            .post, prefix + "job/forget", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name]),
+            .post, prefix + "job/forget", .forgetJob, "Forget a scheduled job, so that it raises no more alerts", [name]
+        ),
         APIRoute(
             .get, prefix + "partitions/", .partitions, "Read the workers of a partition group, and who owns what",
             groupChange),

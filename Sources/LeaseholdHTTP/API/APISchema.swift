@@ -140,6 +140,7 @@ enum APISchema: String, CaseIterable {
         case .job:
             .object([
                 "name": .one(.leaseName), "period_ms": .integer.orNull, "overdue": .boolean, "failing": .boolean,
+                "missed": .boolean, "next_run_at_ms": .integer.orNull,
                 "done": .string.inArray, "last_success": .nullable(.jobSuccess), "last_failure": .nullable(.jobFailure),
                 "unrepaired": .string.inArray, "running": .nullable(.runningJob), "pauses": .list(.pause),
             ])

@@ -23,15 +23,18 @@ struct AcquireCall: HTTPCall {
 
     var channel: CallChannel
     private let acquire: Acquire
+    /// See ``CallerFields/nextRunIn``.
+    private let nextRunIn: Nanoseconds?
     private var step = Step.acquiring
     /// The claim that the response reports.
     private var reported: ClaimReference?
     private var hasLostLeader = false
 
-    init(_ acquire: Acquire, blocks: Bool, _ channel: CallChannel) {
+    init(_ acquire: Acquire, blocks: Bool, nextRunIn: Nanoseconds?, _ channel: CallChannel) {
         var acquire = acquire
         acquire.wantsRecord = true
         (self.acquire, self.channel) = (acquire, channel)
+        self.nextRunIn = nextRunIn
         self.channel.isBlocking = blocks && acquire.wait != .none
     }
 
@@ -42,11 +45,15 @@ struct AcquireCall: HTTPCall {
     {
         switch (event, step) {
         case (.begin, _):
+            guard nextRunIn == nil || (acquire.job?.terms.period ?? .zero) > .zero else {
+                throw .usage("Leasehold-Next-Run needs 'occurrence' and 'period'")
+            }
             let (acquire, waitsInCore) = (acquire, channel.isBlocking)
+            let nextRunAt = nextRunIn.map { now + min($0, Limits.nextRun) }
             try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
                 waitsInCore
-                    ? try core.acquire(acquire, isManaged: false, timeout: timeout, now: now)
-                    : try core.createClaim(acquire, timeout: timeout, now: now)
+                    ? try core.acquire(acquire, isManaged: false, nextRunAt: nextRunAt, timeout: timeout, now: now)
+                    : try core.createClaim(acquire, nextRunAt: nextRunAt, timeout: timeout, now: now)
             }
         case (.leaderLost, _):
             // The result shows whether the request may have taken effect.

@@ -4,7 +4,7 @@ package import LeaseholdClientCore
 internal import LeaseholdReports
 internal import LeaseholdWire
 
-/// The fields of a header with which a caller makes its retries safe, or explains a release.
+/// The fields of a header with which a caller makes its retries safe, explains a release, or states a job's next run.
 package struct CallerFields: Sendable {
     /// From `Idempotency-Key`, or from `Leasehold-Request` and its companions.
     package var requestID: CallerRequestID?
@@ -12,6 +12,8 @@ package struct CallerFields: Sendable {
     package var cluster: ClusterID?
     /// Why the work under a released claim has failed. It is a field, because older nodes refuse an unknown parameter.
     package var failureReason = ""
+    /// The time until the next run of a job. It is a field for the same reason.
+    package var nextRunIn: Nanoseconds?
 
     /// Creates the fields of a request that has none.
     package init() {}
@@ -27,6 +29,10 @@ package struct CallerFields: Sendable {
         }
         guard !request.method.isSafe else { return }
         failureReason = request.value(of: "leasehold-failure-reason") ?? ""
+        if let text = request.value(of: "leasehold-next-run") {
+            nextRunIn = parseDuration(text)
+            guard nextRunIn != nil else { throw .usage("Leasehold-Next-Run takes a duration such as 90s or 72h") }
+        }
         requestID = try numberedID(in: request)
         guard let key = request.value(of: "idempotency-key") else { return }
         guard requestID == nil else { throw .usage("give either Idempotency-Key or Leasehold-Request") }

@@ -142,7 +142,8 @@ extension APIRequest {
         channel.context.failureReason = fields.failureReason
         let call: any HTTPCall
         switch self {
-        case .acquire(let acquire, let blocks): call = AcquireCall(acquire, blocks: blocks, channel)
+        case .acquire(let acquire, let blocks):
+            call = AcquireCall(acquire, blocks: blocks, nextRunIn: fields.nextRunIn, channel)
         // A repeated renewal does no harm, so it needs no ID.
         case .renew(let request): call = RenewCall(request, CallChannel(context))
         case .partitions(let request, let wait): call = PartitionsCall(request, wait: wait, CallChannel(context))

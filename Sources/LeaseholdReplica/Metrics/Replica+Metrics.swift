@@ -16,6 +16,10 @@ extension Replica {
             "leasehold_jobs_overdue", "Scheduled jobs without a success for a period and a quarter.",
             machine.overdueJobCount)
         page.addGauge(
+            "leasehold_jobs_missed",
+            "Scheduled jobs whose next run was due 15 minutes ago, and has not been requested.",
+            machine.missedJobCount)
+        page.addGauge(
             "leasehold_jobs_failing", "Scheduled jobs with an unrepaired failure, unless its first retry is running.",
             machine.failingJobCount)
         page.addGauge(ReservedNamespace.sessionMetric, "Sessions, which lock keys.", machine.sessionCount)

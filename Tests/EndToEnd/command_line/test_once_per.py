@@ -194,8 +194,8 @@ def test_jobs_shows_the_last_success_and_failure_until_the_job_is_forgotten(line
 
 def test_invalid_flags_are_explained(line):
     for flags, advice in (
-        ("--force", "add --once-per"),
-        ("--max-attempts 2", "add --once-per"),
+        ("--force", "add --schedule"),
+        ("--max-attempts 2", "add --schedule"),
         ("--once-per 31d", "week, month"),
         ("--once-per 1d --once-for a", "not both"),
         ("--once-per 1d --at 03:00 --zone Mars/Olympus", "time zone"),
@@ -203,7 +203,7 @@ def test_invalid_flags_are_explained(line):
         ("--once-per 2h --zone UTC", "--at"),
         ("--once-per day --at 03:00", "--zone UTC"),
         ("--once-per day --at 03:00 --zone EST", "America/New_York"),
-        ("--once-for a --zone UTC", "needs --once-per"),
+        ("--once-for a --zone UTC", "needs --schedule or --once-per"),
         ("--once-for " + "a" * 65, "64 bytes"),
     ):
         status, _, error = line.run("run", "cron/a", *flags.split(), "--", "true")

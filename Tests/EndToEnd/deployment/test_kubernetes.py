@@ -170,9 +170,9 @@ def test_manifests_install_a_cluster(prepared):
 
 def test_upgrade_to_the_next_level_and_rollback(release, holders, next_tag):
     release.follow(example("k8s-upgrade"), {"--wait": f"--set image.tag={next_tag} --wait"})
-    assert levels(release) == [(2, 3)] * 3
+    assert levels(release) == [(3, 4)] * 3
     release.follow(example("k8s-rollback"))
-    assert levels(release) == [(2, 2)] * 3
+    assert levels(release) == [(3, 3)] * 3
     holders.check()
 
 
@@ -235,7 +235,7 @@ def test_upgrade_while_a_lost_volume_is_replaced(release, holders, next_tag):
     """A StatefulSet ignores the disruption budget, and stops its last pod although another one is not ready."""
     release.follow(example("k8s-replace-volume"))
     release.follow(example("k8s-upgrade"), {"--wait": f"--set image.tag={next_tag} --wait"})
-    assert levels(release) == [(2, 3)] * 3
+    assert levels(release) == [(3, 4)] * 3
     holders.check()
 
 
@@ -263,7 +263,7 @@ def test_scaling_down_with_an_immediate_drain(prepared, holders_of_five):
 
 def test_scaling_down_with_a_new_image(prepared, holders_of_five, next_tag):
     prepared.scale(3, f"--set image.tag={next_tag} --wait")
-    assert levels(prepared) == [(2, 3)] * 3
+    assert levels(prepared) == [(3, 4)] * 3
     holders_of_five.check()
 
 

@@ -132,7 +132,7 @@ def test_nodes_show_their_addresses_versions_and_levels(cluster, node, page):
     version = wait_for(lambda: text(page, "#version"), 20, "the version")
     assert version in subprocess.check_output([cluster.binary, "--version"], text=True)
     for member in cluster.running:
-        for words in (member.client_address, f"version {version}", "feature level 2"):
+        for words in (member.client_address, f"version {version}", "feature level 3"):
             shows(page, f"#nodes li:nth-child({member.id})", words)
     upgraded = next(other for other in followers(cluster) if other is not node)
     upgraded.kill()
@@ -140,7 +140,7 @@ def test_nodes_show_their_addresses_versions_and_levels(cluster, node, page):
     cluster.binary = next_level_program(cluster.binary, cluster.directory)
     upgraded.start()
     shows(page, "#events", f"Node {upgraded.id} runs version {version} (test+next-level)")
-    shows(page, f"#nodes li:nth-child({upgraded.id})", "feature level 2, supports 3")
+    shows(page, f"#nodes li:nth-child({upgraded.id})", "feature level 3, supports 4")
 
 
 def test_scheduled_jobs_are_listed_with_failures_first(node, page):

@@ -5,7 +5,7 @@ import shutil
 from harness.deployment import succeed
 from harness.paths import BUILD, TOP
 
-#: From level 3 on, acquires of names with this prefix are refused.
+#: From level 4 on, acquires of names with this prefix are refused.
 RESERVED_PREFIX = "next/"
 
 #: What every response, and every other message with optional fields, gains.
@@ -14,10 +14,10 @@ OPTIONAL_FIELDS = (7).to_bytes(8, "little")
 #: For each file in Sources: a text, and its replacement.
 CHANGES = {
     "LeaseholdCommand/Commands/Dispatcher.swift": ('let version = "', 'let version = "9'),
-    "LeaseModel/Limits/Settings+Level.swift": ("let knownLevel: UInt64 = 2", "let knownLevel: UInt64 = 3"),
+    "LeaseModel/Limits/Settings+Level.swift": ("let knownLevel: UInt64 = 3", "let knownLevel: UInt64 = 4"),
     "LeaseStateMachine/Claims/StateMachine+Acquire.swift": (
         "let nameHash = claimStore.hash(command.name)",
-        f'if settings.level >= 3, command.name.hasPrefix(text: "{RESERVED_PREFIX}") {{ return .refused(.nameReserved) }}\n'
+        f'if settings.level >= 4, command.name.hasPrefix(text: "{RESERVED_PREFIX}") {{ return .refused(.nameReserved) }}\n'
         "let nameHash = claimStore.hash(command.name)",
     ),
     # An event grows at its end.

@@ -294,7 +294,7 @@ def create_credential(instance, sequence, newest_seen, secret_hash, owner, ident
 # Messages of nodes
 
 
-def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, levels=(2, 2), address="127.0.0.1:1"):
+def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, levels=(3, 3), address="127.0.0.1:1"):
     """Encodes the handshake of a node. The levels are the supported command level and the level in force."""
     return frame(
         PEER_HELLO,

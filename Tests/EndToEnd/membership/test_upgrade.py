@@ -37,16 +37,16 @@ def test_upgrade_can_be_rolled_back_until_the_level_is_raised(stage):
     old, new = stage.binary, next_level_program(stage.binary, cluster.directory)
     line, last = CommandLine(new, cluster.endpoints), cluster.nodes[3]
     held = line.value(None, "acquire", "jobs/kept", "--ttl", "1h")
-    assert line.value(["level", "previous_level"], "node", "raise-level") == {"level": 2, "previous_level": 2}
+    assert line.value(["level", "previous_level"], "node", "raise-level") == {"level": 3, "previous_level": 3}
 
     for node in cluster.nodes.values():
         restart(cluster, node, new)
     # A busy node may miss the short time that `status` gives it.
     status = wait_for(lambda: (found := line.value(None, "status"))["level_available"] and found, 30, "the reminder")
-    assert status["level_available"] == 3
+    assert status["level_available"] == 4
     version = line.value(None, "version")["version"]
     described = {(node["version"], node["build_commit"], node["level"]) for node in status["nodes"]}
-    assert described == {(version, "test+next-level", 2)}
+    assert described == {(version, "test+next-level", 3)}
     wait_for(lambda: "run leasehold node raise-level" in line.table("status"), 30, "the reminder in the table")
 
     restart(cluster, last, old)
@@ -56,9 +56,9 @@ def test_upgrade_can_be_rolled_back_until_the_level_is_raised(stage):
     raise_level(line, 64, "node 3 is not connected to the leader")
 
     restart(cluster, last, new)
-    assert line.value(None, "settings", "list")["level"] == 2
-    raise_level(line, 0, '"level": 3')
     assert line.value(None, "settings", "list")["level"] == 3
+    raise_level(line, 0, '"level": 4')
+    assert line.value(None, "settings", "list")["level"] == 4
     line.value(None, "backup", "save", f"{cluster.directory}/backup")
 
     stop(last)

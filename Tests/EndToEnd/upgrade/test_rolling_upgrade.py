@@ -39,8 +39,9 @@ init
 class OldClients:
     """Each library, and `run`, holds a lease and works on partitions during the whole test."""
 
-    def __init__(self, lab, line, checkout):
+    def __init__(self, lab, line, checkout, new_line):
         self.lab, self.line, self.rounds = lab, line, 0
+        self.new_line = new_line
         options = {"timeout": 25, "LEASEHOLD_TLS": lab.cluster.client_identity("worker")}
         drivers = {name: lab.start(library=libraries.library(name, checkout), **options) for name in (*libraries.NAMES, "run")}
         self.tenures = [driver.hold(f"kept/{name}", ttl=TTL).started() for name, driver in drivers.items()]
@@ -78,6 +79,7 @@ class OldClients:
         job = {"name": "job", "once_for": str(self.rounds), "ttl_ms": TTL * 1000}
         assert self.line.run("run", "job", "--once-for", job["once_for"], "--", "true")[0] == 0
         assert not any(driver.send("job", **job).result()["ran"] for driver in self.libraries), "the job ran twice"
+        self.check_scheduled_job()
         for node in self.lab.cluster.running:
             assert self.acquire_with_key(node) == self.keyed_grant, f"claim of the repeated request at node {node.id}"
             self.ask_only(node)
@@ -86,6 +88,15 @@ class OldClients:
         for tenure in self.tenures:
             tenure.check_held()
             assert [token for _, token in held[tenure.names[0]]] == [tenure.token]
+
+    def check_scheduled_job(self):
+        """The new command line states a next run to nodes of both versions. Only level 3 keeps it."""
+        flags = ("--schedule", "0 0 29 2 *", "--zone", "UTC")
+        status, output, error = self.new_line.run("run", "scheduled", *flags, "--", "echo", "ran")
+        assert (status, output) == (0, "ran\n" if self.rounds == 1 else ""), error
+        (job,) = self.new_line.value(None, "job", "list", "scheduled")
+        assert (job["next_run_at_ms"] is not None) == (self.line.value(None, "settings", "list")["level"] >= 3)
+        assert self.line.value(None, "job", "list", "scheduled")[0]["done"] == job["done"]
 
     def ask_only(self, node):
         """The command line stays at its only endpoint, so a follower forwards its requests and the responses."""
@@ -171,7 +182,7 @@ def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage, target):
     cluster.start()
     old.value(None, "rule", "add", "client/*", "hold", "--timeout", "50s", seconds=60)
     with contextlib.closing(Lab(stage, None, lambda: cluster)) as lab:
-        clients = OldClients(lab, old, checkout)
+        clients = OldClients(lab, old, checkout, new)
         writers = [history.Writer(cluster, str(number), identity=b"admin/ana") for number in range(2)]
         loads = background_load(old)
         for load in writers + loads:

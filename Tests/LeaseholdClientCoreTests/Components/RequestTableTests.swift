@@ -10,7 +10,7 @@ final class RequestTableTests: XCTestCase {
     private let now = MonotonicTime(1_000_000_000)
 
     private let sender = RequestMessage.Sender(
-        instance: ClientInstance(1), nonce: nil, identity: "", newestLogTime: .zero)
+        instance: ClientInstance(1), nonce: nil, identity: "", newestLogTime: .zero, now: .zero)
 
     private func table(_ adjust: (inout ClientConfiguration) -> Void = { _ in }) -> RequestTable {
         var configuration = ClientConfiguration(endpoints: [])

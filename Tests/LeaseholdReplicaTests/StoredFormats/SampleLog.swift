@@ -23,6 +23,7 @@ struct SampleLog {
         addJobs()
         addRecords()
         addLevel2()
+        addLevel3()
         try addElectionAndMemberships()
         try directory.takeSnapshot()
         acquire("after-snapshot")
@@ -32,7 +33,8 @@ struct SampleLog {
     /// Returns the index of the entry, which is also the ID of a claim that it creates.
     @discardableResult
     private mutating func add(
-        _ operation: Command.Operation, as identity: String = client, credential: UInt64 = 0, reason: String = ""
+        _ operation: Command.Operation, as identity: String = client, credential: UInt64 = 0, reason: String = "",
+        nextRunIn: Nanoseconds? = nil
     )
         -> ClaimID
     {
@@ -42,6 +44,7 @@ struct SampleLog {
         var command = Command(header, operation)
         command.credential = CredentialID(credential)
         command.failureReason = reason
+        command.nextRunIn = nextRunIn
         directory.append(.command, directory.bytes(command))
         return ClaimID(directory.index)
     }
@@ -181,6 +184,21 @@ struct SampleLog {
         let run = acquire("jobs/many") { $0.job = JobRequest("revoked", period: Self.hour) }
         add(.forceEnd(ForcedEnd(claim: run, mode: .afterGrace(.zero), by: "ana", note: "why")), as: Self.administrator)
         add(.release(run), reason: "exit status 3")
+    }
+
+    private mutating func addLevel3() {
+        var request = Acquire(name: "jobs/cron", holder: "höst", ttl: Self.hour, wait: .forever)
+        request.job = JobRequest("2027-01-08T09:00Z", period: .seconds(3 * 86_400))
+        // Level 2 ignores the next run.
+        add(.release(ClaimReference(id: add(.acquire(request), nextRunIn: Self.hour), name: request.name)))
+        add(.settings([SettingChange(.level, 3)]), as: Self.administrator)
+        let run = add(.acquire(request), credential: 7, nextRunIn: .seconds(1_461 * 86_400))
+        add(.release(ClaimReference(id: run, name: request.name)))
+        add(.release(acquire(request.name) { $0.job = JobRequest("backfill") }))
+        add(.complete(acquire(request.name) { $0.job = JobRequest("other", isForced: true) }))
+        add(.release(acquire(request.name) { $0.job = JobRequest("backfill") }))
+        request.name = "paused/job"
+        add(.acquire(request), nextRunIn: .zero)
     }
 
     /// Leaves this node as the only voter, so that it can lead without others.

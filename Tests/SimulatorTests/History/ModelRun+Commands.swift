@@ -12,7 +12,7 @@ extension ModelRun {
         if usesGroup, random.chance(1, in: 3) { return Command(header(), .acquire(workerAcquire())) }
         if random.chance(1, in: 30) { return pause() }
         return switch random.below(24) {
-        case 0...5: Command(header(), .acquire(acquire()))
+        case 0...5: acquireWithNextRun()
         case 6...8: .renew((0..<random.integer(in: 0...5)).map { _ in renewal() })
         case 9...10:
             random.chance(1, in: 2) ? Command(header(), .complete(success())) : release()
@@ -34,6 +34,12 @@ extension ModelRun {
             Command(operatorHeader(), .endQuarantine)
         default: Command(header(), .acquire(acquire()))
         }
+    }
+
+    private mutating func acquireWithNextRun() -> Command {
+        var command = Command(header(), .acquire(acquire()))
+        if random.chance(1, in: 2) { command.nextRunIn = .seconds(30 * Int64(random.below(4))) }
+        return command
     }
 
     private mutating func release() -> Command {

@@ -49,7 +49,7 @@ struct ModelRun {
         settings.tenuresPerLease = random.below(5)
         settings.tenures = random.below(12)
         settings.jobs = [1, 2, 8, 100][Int(seed % 4)]
-        settings[.level] = seed % 7 < 2 ? 1 : 2
+        settings[.level] = [1, 1, 2, 2, 3, 3, 3][Int(seed % 7)]
         first = StateMachine(settings: settings, hashSeed: seed)
         second = StateMachine(settings: settings, hashSeed: ~seed &* 7919)
         model.settings = settings
@@ -63,8 +63,8 @@ struct ModelRun {
         let stamp = EntryStamp(index: LogIndex(index), logTime: now, wallTime: WallTime(index))
         if planned.isEmpty, random.chance(1, in: 60) { planned = crowd() }
         if planned.isEmpty, let success = awaitedSuccess() { planned = [success] }
-        if planned.isEmpty, model.settings.level == 1, random.chance(1, in: 300) {
-            planned = [Command(header(), .settings([SettingChange(.level, 2)]))]
+        if planned.isEmpty, model.settings.level < 3, random.chance(1, in: 300) {
+            planned = [Command(header(), .settings([SettingChange(.level, model.settings.level + 1)]))]
         }
         let command = planned.popLast() ?? (random.chance(1, in: 8) ? nil : self.command())
         var bytes: [UInt8] = []
@@ -194,6 +194,8 @@ struct ModelRun {
         let overdue = model.jobPage(after: "", limit: 100).jobs.count(where: \.isOverdue)
         if overdue > 0 { coverage.note("job overdue") }
         if machine.overdueJobCount != overdue { differences.append("entry \(index): \(overdue) jobs are overdue") }
+        let missed = model.jobPage(after: "", limit: 100).jobs.count(where: \.isMissed)
+        if machine.missedJobCount != missed { differences.append("entry \(index): \(missed) jobs are missed") }
     }
 
     /// Checks that the copies have not changed, and that changing them does not affect the original.

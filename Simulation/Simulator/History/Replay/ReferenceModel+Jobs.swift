@@ -24,9 +24,22 @@ extension ReferenceModel {
         var unrepaired: [String] = []
         /// The occurrence of each failure that still counts, oldest first.
         var attempts: [String] = []
+        /// Each failure since its occurrence has become unrepaired. Those below level 3 have the claim zero and a period.
+        var failedRuns: [(occurrence: String, claim: ClaimID, hasPeriod: Bool)] = []
+        /// The request that has stated the next run.
+        var next: (occurrence: String, due: LogTime, wallTime: WallTime)?
+
+        var hasRun: Bool { success != nil || failure != nil }
 
         fileprivate var evictableAt: LogTime {
-            lastRun + (period.map { $0 / 4 * 5 } ?? .seconds(366 * 86_400))
+            let inactive = lastRun + (period.map { $0 / 4 * 5 } ?? .seconds(366 * 86_400))
+            return max(inactive, next.map { $0.due + .seconds(86_400) } ?? .zero)
+        }
+
+        /// At level 2, the newest success from before counts as a scheduled one.
+        fileprivate mutating func enterLevel2() {
+            guard !exchange(&hasRunAtLevel2, with: true), period != nil else { return }
+            scheduledSuccess = completions.last?.claimID
         }
     }
 
@@ -63,18 +76,34 @@ extension ReferenceModel {
         guard let position = jobs.firstIndex(where: { $0.name == claim.name }) else { return }
         var job = jobs[position]
         defer { jobs[position] = job }
-        if settings.level >= 2, !job.hasRunAtLevel2 {
-            job.hasRunAtLevel2 = true
-            if job.period != nil { job.scheduledSuccess = job.completions.last?.claimID }
+        let isLevel3 = settings.level >= 3
+        if settings.level >= 2 { job.enterLevel2() }
+        if isLevel3, !job.hasRun, let grant = claim.grant { job.since = grant.at }
+        defer {
+            if !hasSucceeded {
+                job.failedRuns.append(
+                    (tenure.occurrence, isLevel3 ? claim.id : ClaimID(0), asked.period > .zero || !isLevel3))
+            }
+            let unrepaired = job.unrepaired
+            job.failedRuns = job.failedRuns.filter { unrepaired.contains($0.occurrence) }
+            if job.period == nil { job.failedRuns = job.failedRuns.suffix(1) }
         }
         let run = JobRun(tenure, reason: reason, isForced: asked.isForced, details: details)
         let period = asked.period == .zero ? nil : asked.period
         (job.period, job.lastRun) = (job.period ?? period, logTime)
-        if hasSucceeded { (job.success, job.since) = (run, logTime) } else { job.failure = run }
+        if hasSucceeded { job.success = run } else { job.failure = run }
+        if hasSucceeded, !isLevel3 || period != nil || job.period == nil { job.since = logTime }
         let isScheduled = period != nil && !asked.isForced
         let isDone = (job.completions.map(\.occurrence) + job.older.suffix(400)).contains(tenure.occurrence)
-        if settings.level < 2 || job.period == nil || (asked.isForced && hasSucceeded) {
+        if settings.level < 2 || job.period == nil || (asked.isForced && hasSucceeded && !isLevel3) {
             job.unrepaired = hasSucceeded ? [] : [tenure.occurrence]
+        } else if hasSucceeded, isLevel3 {
+            let remaining = job.failedRuns.filter { failed in
+                failed.claim > claim.id || (period == nil && (failed.hasPeriod || !asked.isForced))
+            }
+            job.unrepaired.removeAll { name in
+                name == tenure.occurrence || !remaining.contains { $0.occurrence == name }
+            }
         } else if hasSucceeded, isScheduled {
             let dated = tenure.occurrence.beginsWithYear ? job.unrepaired.filter(\.beginsWithYear) : []
             job.unrepaired = dated.filter { tenure.occurrence.precedes($0) }
@@ -84,6 +113,7 @@ extension ReferenceModel {
             let all = job.unrepaired + [tenure.occurrence]
             job.unrepaired = Array(isScheduled ? all.suffix(8) : all.prefix(8))
         }
+        if hasSucceeded, job.next?.occurrence == tenure.occurrence { job.period = period ?? job.period }
         if asked.isForced { return }
         if hasSucceeded {
             job.period = period ?? job.period
@@ -99,6 +129,25 @@ extension ReferenceModel {
             var latest: Set<String> = []
             for occurrence in job.attempts.reversed() where latest.count < 8 { latest.insert(occurrence) }
             job.attempts.removeAll { !latest.contains($0) }
+        }
+    }
+
+    /// Follows an acquire at level 3, whatever its outcome was.
+    mutating func recordNextRun(in time: Nanoseconds?, of acquire: Acquire, by identity: String, _ outcome: Outcome) {
+        guard settings.level >= 3, let asked = acquire.job, asked.terms.period > .zero else { return }
+        if time != nil, case .acquired = outcome, !jobs.contains(where: { $0.name == acquire.name }) {
+            jobs.append(
+                Job(name: acquire.name, owner: identity, period: asked.terms.period, since: logTime, lastRun: logTime))
+        }
+        guard let position = jobs.firstIndex(where: { $0.name == acquire.name }) else { return }
+        let stated = jobs[position].next
+        if let time, time > .zero || (stated?.due ?? .zero) <= logTime {
+            jobs[position].enterLevel2()
+            jobs[position].next = (
+                asked.occurrence, logTime + time, WallTime(wallTime.rawValue + UInt64(time.rawValue))
+            )
+        } else if time == nil, !asked.terms.isForced, stated?.occurrence != asked.occurrence {
+            jobs[position].next = nil
         }
     }
 
@@ -132,7 +181,8 @@ extension ReferenceModel {
 
     /// A page of jobs in byte order of their names.
     func jobPage(prefix: String = "", after: String, limit: Int) -> JobViewPage {
-        let runs = claims.filter { $0.job != nil && $0.grant != nil && isAlive($0) && $0.id > restoredThrough }
+        let asking = claims.filter { $0.job != nil && isAlive($0) && $0.id > restoredThrough }
+        let runs = asking.filter { $0.grant != nil }
         let firstRuns = runs.filter { run in !jobs.contains { $0.name == run.name } }.map { run in
             let period = run.job?.terms.period
             return Job(name: run.name, owner: run.identity, period: period == .zero ? nil : period, since: logTime)
@@ -145,7 +195,15 @@ extension ReferenceModel {
                 done: job.completions.reversed().map(\.occurrence),
                 overdueIn: job.period.map { $0 / 4 * 5 - (logTime - job.since) } ?? .zero)
             view.unrepaired = job.unrepaired
+            view.nextRun = job.next.map { next in
+                let isAsked = asking.contains { $0.name == job.name }
+                return NextRunView(dueAt: next.wallTime, isMissed: !isAsked && logTime - next.due >= .seconds(900))
+            }
+            if !job.hasRun { view.overdueIn = view.period / 4 * 5 }
             if let run = runs.first(where: { $0.name == job.name }), let grant = run.grant {
+                if settings.level >= 3, !job.hasRun, let period = run.job?.terms.period, period > .zero {
+                    view.overdueIn = period / 4 * 5 - (logTime - grant.at)
+                }
                 view.running = RunningJob(
                     claimID: run.id, token: grant.token, holder: run.holder, isForced: run.job?.terms.isForced == true,
                     details: details(ofHolder: run))

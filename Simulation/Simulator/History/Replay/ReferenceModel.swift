@@ -232,8 +232,10 @@ struct ReferenceModel {
         case .renew: return .refused(.malformed)
         case .acquire(let request):
             if let error = validationError(of: request) { return .refused(error) }
-            return isReserved(request.name)
-                ? .refused(.nameReserved) : acquire(request, header, by: command.credential.rawValue)
+            guard !isReserved(request.name) else { return .refused(.nameReserved) }
+            let outcome = acquire(request, header, by: command.credential.rawValue)
+            recordNextRun(in: command.nextRunIn, of: request, by: header.identity, outcome)
+            return outcome
         case .writeRecord(let request): return write(request, header)
         case .release(let claim): return release(claim, header)
         case .complete(let claim): return complete(claim, header)

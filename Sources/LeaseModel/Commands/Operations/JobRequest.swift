@@ -20,7 +20,7 @@ package struct JobRequest: Hashable, Sendable {
 
 /// A ``JobRequest`` without its occurrence.
 package struct JobTerms: Hashable, BitwiseCopyable, Sendable {
-    /// The time between two occurrences, or zero. It only decides when the job is overdue.
+    /// The time from this occurrence to the next, or zero. It decides when the job is overdue, and refuses no run.
     package var period: Nanoseconds
     /// The run is refused after this many failures of its occurrence. Zero means no limit.
     package var maxAttempts: UInt16
@@ -30,6 +30,9 @@ package struct JobTerms: Hashable, BitwiseCopyable, Sendable {
     package init(period: Nanoseconds = .zero, maxAttempts: UInt16 = 0, isForced: Bool = false) {
         (self.period, self.maxAttempts, self.isForced) = (period, maxAttempts, isForced)
     }
+
+    /// Whether a scheduler has started the run, as far as the cluster can tell.
+    package var isScheduled: Bool { period > .zero && !isForced }
 
     package var isValid: Bool { period == .zero || Limits.jobPeriod.contains(period) }
 

@@ -41,8 +41,7 @@ package enum CalendarPeriod: Hashable, Sendable {
     /// give two runs the same occurrence, so that the second is skipped.
     package var needsFiringTime: Bool { length > .seconds(3_600) }
 
-    /// How long before its time a firing already counts, because this machine's clock may be behind the scheduler's.
-    var earlyTolerance: Nanoseconds { min(length / 10, .seconds(60)) }
+    var earlyTolerance: Nanoseconds { ScheduledRun.earlyTolerance(after: length) }
 
     /// Returns the name of the occurrence of a run that starts at a time, for a schedule without a firing time.
     package func occurrence(ofRunAt time: WallTime, in zone: ZoneRules) -> String {

@@ -49,17 +49,12 @@ package struct FiringTime: Hashable, Sendable {
     /// repeated hour, and does not fire in a skipped hour. A schedule with a longer period fires only in the first copy
     /// of a repeated hour. If its time is skipped, it fires when the skipped hour ends.
     package func occurrence(at time: WallTime, in zone: ZoneRules) -> String {
-        func offset(at second: Int) -> Int { zone.offset(at: WallTime(UInt64(max(0, second)) * 1_000_000_000)) }
         let now = time.unixSeconds + Int(period.earlyTolerance.rawValue / 1_000_000_000)
-        var (before, change) = (now - 3 * 3_600, now)
-        let (oldOffset, newOffset) = (offset(at: before), offset(at: now))
+        let (oldOffset, newOffset) = (zone.offset(atSecond: now - 3 * 3_600), zone.offset(atSecond: now))
         let firing = latestFiring(atLocal: now + newOffset)
         guard oldOffset != newOffset else { return period.name(atLocal: firing, offset: newOffset) }
-        while change - before > 1 {
-            let middle = before + (change - before) / 2
-            if offset(at: middle) == newOffset { change = middle } else { before = middle }
-        }
-        let earlier = latestFiring(atLocal: before + oldOffset)
+        let change = zone.changeOfOffset(after: now - 3 * 3_600, through: now)
+        let earlier = latestFiring(atLocal: change - 1 + oldOffset)
         let isEarlier = length <= 3_600 ? firing - newOffset < change : earlier > firing
         return isEarlier
             ? period.name(atLocal: earlier, offset: oldOffset) : period.name(atLocal: firing, offset: newOffset)

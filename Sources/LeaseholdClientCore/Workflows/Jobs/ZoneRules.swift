@@ -50,6 +50,21 @@ package struct ZoneRules: Sendable {
         return transitions.last { $0.time <= now }?.offset ?? firstOffset
     }
 
+    /// The offset at a time in Unix seconds.
+    func offset(atSecond second: Int) -> Int { offset(at: WallTime(UInt64(max(0, second)) * 1_000_000_000)) }
+
+    /// Finds the Unix second at which the offset changes, between two times with different offsets.
+    func changeOfOffset(after start: Int, through end: Int) -> Int {
+        let newOffset = offset(atSecond: end)
+        var before = start
+        var change = end
+        while change - before > 1 {
+            let middle = before + (change - before) / 2
+            if offset(atSecond: middle) == newOffset { change = middle } else { before = middle }
+        }
+        return change
+    }
+
     private struct Header {
         let transitions: Int
         let types: Int

@@ -212,7 +212,7 @@ def test_second_run_of_a_job_is_skipped(start, line):
     assert second == ("" if start.is_shell else f"already done by {job['last_success']['holder']}\n")
 
 
-@runs("job-crontab", "job-time-zone")
+@runs("job-crontab")
 def test_command_of_a_crontab_runs_once_for_each_day(starters, line):
     for start in starters:
         output = start().result() + start().result()

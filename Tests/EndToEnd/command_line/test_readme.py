@@ -146,7 +146,9 @@ def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
     command = entry.split(maxsplit=5)[5].replace("/usr/bin/", "leasehold/.build/debug/")
     command = command.replace("/usr/local/bin/report", "date >>report.log")
     assert "%" not in command, "cron ends a command at a percent sign"
-    avoid_midnight()
+    assert shlex.quote(entry.split("  ")[0]) in command, "the line and its flag must have the same schedule"
+    # The occurrence must not end between the two runs.
+    command = command.replace(entry.split("  ")[0], "0 0 29 2 *")
     for _ in range(2):
         # cron would send any output as mail.
         assert processes.run(["/bin/sh", "-c", command], 60, env=environment, cwd=home) == (0, "", "")
@@ -156,11 +158,10 @@ def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
 def test_command_of_the_cronjob_runs_once_for_each_day(home):
     manifest = example("k8s-cronjob")
     command = json.loads(re.search(r"command: (\[.*?\])", manifest, re.DOTALL)[1])
-    minute, hour = map(int, re.search(r'schedule: "(\d+) (\d+) ', manifest).groups())
-    assert command[command.index("--at") + 1] == f"{hour:02}:{minute:02}"
+    assert command[command.index("--schedule") + 1] == re.search(r'schedule: "(.*)"', manifest)[1]
     assert command[command.index("--zone") + 1] == re.search(r"timeZone: (\S+)", manifest)[1]
     # The job's day must not end between the two runs.
-    command[command.index("--at") + 1] = time.strftime("%H:%M", time.gmtime(time.time() - 3600))
+    command[command.index("--schedule") + 1] = time.strftime("%M %H * * *", time.gmtime(time.time() - 3600))
     run = shlex.join([*command[:-1], "echo", "report"])
     assert terminal(home, f"{PATH}{run} && {run}") == "report\n"
 

@@ -183,6 +183,18 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
+      # Node 2 is cut off, and has not seen the last request.
+      - {series: 'leasehold_jobs_missed{job="leasehold", instance="1"}', values: 0x9 1x10}
+      - {series: 'leasehold_jobs_missed{job="leasehold", instance="2"}', values: 3x20}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x20}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x20}
+    alert_rule_test: [{eval_time: 9m, alertname: LeaseholdJobsMissed, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdJobsMissed", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       # A move, then a broken machine that tries again, then a partition that nobody takes.
       - {series: 'leasehold_partitions_unowned{job="leasehold", instance="1"}', values: 0 4 0x38 1x20}
       - {series: 'leasehold_partitions_declined{job="leasehold", instance="1"}', values: 0x14 4x2 0 4x2 0 4x5 0x32}

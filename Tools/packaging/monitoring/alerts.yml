@@ -149,6 +149,12 @@ groups:
         annotations:
           summary: "Scheduled jobs with a failure that no run has repaired: {{ $value }}."
           description: "Run leasehold job list for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
+      - alert: LeaseholdJobsMissed
+        expr: max by (job) (leasehold_jobs_missed and leasehold_raft_is_leader == 1) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Scheduled jobs that no machine has started 15 minutes after their time: {{ $value }}."
+          description: "Run leasehold job list. Check the scheduler and its mail on the job's machines, and run the job's usual command. Retire a job with leasehold job forget."
       - alert: LeaseholdJobsOverdue
         expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
         for: 5m

@@ -114,6 +114,23 @@ final class NextRunTests: XCTestCase {
         }
     }
 
+    func testRunThatHangsIsOverdueByItsOwnPeriod() throws {
+        for earlier in [JobRequest("named"), scheduled("monthly", days: 31)] {
+            log = TestLog(level: 3)
+            run(earlier)
+            start(JobRequest("1", period: .seconds(60)), nextIn: 60)
+            XCTAssertEqual(try states(at: 74), [])
+            XCTAssertEqual(try states(at: 75), ["overdue"])
+        }
+    }
+
+    func testJobThatIsNeverGrantedIsOverdueFromItsFirstRequest() throws {
+        start(nil)
+        start(JobRequest("1", period: .seconds(60)), nextIn: 60, wait: .upTo(.seconds(60)))
+        XCTAssertEqual(try states(at: 74), [])
+        XCTAssertEqual(try states(at: 75), ["overdue"])
+    }
+
     func testScheduledSuccessRepairsWhateverTheNamesAre() {
         for name in ["2027-rerun", "2027-Q1"] { run(JobRequest(name), succeeds: false) }
         run(scheduled("2027-10-31T02:45+02:00"), succeeds: false)

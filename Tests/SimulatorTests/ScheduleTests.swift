@@ -6,12 +6,14 @@ import XCTest
 final class ScheduleTests: XCTestCase {
     func testStatesOfJobsFollowTheirSchedules() throws {
         try skipUnlessOptimized()
-        var missedReads: UInt64 = 0
-        for seed in 1...(3 as UInt64) {
+        var statistics = RunStatistics()
+        for seed: UInt64 in 1...4 {
             let report = Run(Plan(profile: .schedules, seed: seed)).run()
             XCTAssertEqual(report.violations, [], "seed \(seed)")
-            missedReads += UInt64(report.statistics.evaluations[Property.jobStatesFollowSchedules.rawValue])
+            statistics.add(report.statistics)
         }
-        XCTAssertGreaterThan(missedReads, 0)
+        for part: Property.Part in [.missedJobs, .overdueJobs, .failingJobs] {
+            XCTAssertGreaterThan(statistics.evaluations[part.rawValue], 0, "\(part)")
+        }
     }
 }

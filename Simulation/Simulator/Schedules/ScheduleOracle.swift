@@ -47,12 +47,14 @@ final class ScheduleOracle {
     func fault(in view: JobView?, at now: Int, _ findings: inout Findings) -> String? {
         guard isSettled(at: now) else { return nil }
         guard let view else { return hasStarted ? "is not listed" : nil }
-        let states = [
-            ("missed", view.isMissed, isMissed(at: now)), ("overdue", view.isOverdue, isOverdue(at: now)),
-            ("failing", view.isFailing, isFailing(at: now)),
+        let states: [(String, Property.Part, Bool, Bool?)] = [
+            ("missed", .missedJobs, view.isMissed, isMissed(at: now)),
+            ("overdue", .overdueJobs, view.isOverdue, isOverdue(at: now)),
+            ("failing", .failingJobs, view.isFailing, isFailing(at: now)),
         ]
-        for case (let state, let shown, let expected?) in states {
-            if state == "missed", expected { findings.countEvaluation(of: .jobStatesFollowSchedules) }
+        findings.countEvaluation(of: .jobStatesFollowSchedules)
+        for case (let state, let part, let shown, let expected?) in states {
+            if expected { findings.countEvaluation(of: part) }
             if shown != expected { return shown ? "is \(state) without a cause" : "is not \(state), but should be" }
         }
         guard let due = nextRun, let latest = due.latest else { return nil }
@@ -119,13 +121,26 @@ final class ScheduleOracle {
         return isAnyUncertain ? nil : Array(granted[(anchor ?? 0)...])
     }
 
+    private func gap(after run: SimulatedRun) -> Int { crontab.firings[run.firing + 1] - crontab.firings[run.firing] }
+
     private func isOverdue(at now: Int) -> Bool? {
+        let isLate = hasLackedSuccess(at: now)
+        guard isLate != true, let run = runs.first(where: { $0.grantedAt != nil && $0.endedAt == nil }),
+            let grantedAt = run.grantedAt, run.kind.hasSchedule
+        else { return isLate }
+        guard !isDisturbed(run, at: now) else { return nil }
+        let time = grantedAt + gap(after: run) * 5 / 4
+        let hangs = hasPassed(earliest: time, latest: time, countedSince: grantedAt, at: now)
+        return hangs == false ? isLate : hangs
+    }
+
+    private func hasLackedSuccess(at now: Int) -> Bool? {
         guard let work = recentWork(at: now), let first = work.first else { return nil }
         let success = work.last { $0.hasSucceeded && $0.kind.hasSchedule }
         guard let since = success?.endedAt ?? first.grantedAt else { return nil }
         // The gap after any of these runs may count, if an operator has forced a later one.
         let deciding = success === first ? [first] : runs.filter { $0.kind.hasSchedule }
-        let gaps = deciding.map { crontab.firings[$0.firing + 1] - crontab.firings[$0.firing] }
+        let gaps = deciding.map(gap(after:))
         guard let shortest = gaps.min(), let longest = gaps.max() else { return nil }
         return hasPassed(
             earliest: since + shortest * 5 / 4, latest: since + longest * 5 / 4, countedSince: since, at: now)

@@ -11,6 +11,9 @@ extension Plan {
         profile = .schedules
         clients = 0
         hasSchedules = true
+        // Most events of these long runs are heartbeats.
+        process.heartbeat = 500
+        process.electionTimeout = 2_500
         faultDuration = duration ?? 60_000 * random.integer(in: 60...90)
         var time = 0
         for number in 1...4 {

@@ -102,6 +102,8 @@ package struct JobView: Hashable, Sendable {
     /// The failed occurrences that keep the job failing, oldest first. Nil if the node has not sent them.
     package var unrepaired: [String]?
     package var nextRun: NextRunView?
+    /// Whether the job fails only because of one failure, whose first retry is running. That raises no alert.
+    package var isInFirstRetry = false
 
     package init(
         name: String, period: Nanoseconds, lastSuccess: JobRun?, lastFailure: JobRun?, done: [String],
@@ -139,16 +141,19 @@ package struct JobView: Hashable, Sendable {
         return bytes.count
     }
 
-    /// Appends a size 1, and then for a next run its time 8 and whether it is missed 1. Further bytes are skipped.
+    /// Appends a size 1, whether the job is in its first retry 1, and for a next run its time 8 and whether it is
+    /// missed 1. Further bytes are skipped.
     fileprivate func encodeAdditions(into bytes: inout [UInt8]) {
-        guard let nextRun else { return bytes.append(0) }
-        bytes.append(9)
+        bytes.append(nextRun == nil ? 1 : 10)
+        bytes.append(isInFirstRetry ? 1 : 0)
+        guard let nextRun else { return }
         bytes.append(uint64: nextRun.dueAt.rawValue)
         bytes.append(nextRun.isMissed ? 1 : 0)
     }
 
     fileprivate mutating func decodeAdditions(from reader: inout ByteReader) throws(ByteDecodingError) {
         var fields = ByteReader(try reader.slice(Int(try reader.byte())))
+        isInFirstRetry = try fields.byte() != 0
         guard fields.remaining > 0 else { return }
         nextRun = NextRunView(dueAt: WallTime(try fields.uint64()), isMissed: try fields.byte() != 0)
     }
@@ -226,11 +231,11 @@ package struct JobViewPage: Hashable, Sendable {
         for _ in 0..<(try reader.uint32()) { jobs.append(try JobView(decoding: &reader)) }
     }
 
-    /// Appends the details of each job. If any job has a next run, the additions of each job follow, which clients of
-    /// version 0.2.0 skip.
+    /// Appends the details of each job. If any job has additions, those of each job follow. Clients of version
+    /// 0.2.0 skip them.
     package func encodeDetails(into bytes: inout [UInt8]) {
         for job in jobs { job.encodeDetails(into: &bytes) }
-        guard jobs.contains(where: { $0.nextRun != nil }) else { return }
+        guard jobs.contains(where: { $0.nextRun != nil || $0.isInFirstRetry }) else { return }
         for job in jobs { job.encodeAdditions(into: &bytes) }
     }
 

@@ -10,7 +10,7 @@ struct Job: Sendable {
     /// See ``JobView/period``.
     var period = Nanoseconds.zero
     /// When the last success ended, from level 3 on without backfills. Before any success: when the first run was
-    /// granted, or below level 3 when it ended.
+    /// granted, or below level 3 when it ended. Before any run has ended: when the first one was requested.
     var awaitedSince: LogTime
     /// When the last run ended, with or without success. Without a run, when the first one was requested.
     var lastRunAt: LogTime
@@ -47,10 +47,8 @@ struct Job: Sendable {
     /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
     static func timeUntilOverdue(period: Nanoseconds) -> Nanoseconds { period / 4 * 5 }
 
-    /// A first run that has not ended is judged by its claim instead.
-    var overdueAt: LogTime {
-        period == .zero || !hasEndedRun ? .never : awaitedSince + Self.timeUntilOverdue(period: period)
-    }
+    /// When the job is overdue while no run holds its lease.
+    var overdueAt: LogTime { period == .zero ? .never : awaitedSince + Self.timeUntilOverdue(period: period) }
 
     /// From this time on, the job is missed, unless a run holds its lease or waits for it.
     var missedAt: LogTime { nextRun.map { $0.dueAt + NextRun.allowedDelay } ?? .never }

@@ -14,18 +14,24 @@ extension StateMachine {
         var count = jobStore.overdueCount(at: logTime)
         guard var cursor = runningJobsCursor(prefix: RawSpan(), after: RawSpan()) else { return count }
         while let run = nextRunningJob(&cursor, prefix: RawSpan()) {
-            guard overdueTime(ofFirstRun: run) <= logTime else { continue }
             let job = jobStore.job(named: claimStore.name(ofLease: claimStore.claims[run].lease))
-            if job?.hasEndedRun != true { count += 1 }
+            if let job, job.overdueAt <= logTime { count -= 1 }
+            if overdueTime(of: job, running: run) <= logTime { count += 1 }
         }
         return count
     }
 
-    /// When a job is overdue if this holder is its first run.
-    private func overdueTime(ofFirstRun run: ClaimSlot) -> LogTime {
-        let period = claimStore.details(ofClaim: run).job.period
-        guard period > .zero else { return .never }
-        return (settings.hasLevel3 ? claimStore.claims[run].grantedAt : logTime) + Job.timeUntilOverdue(period: period)
+    /// When a job is overdue while a run holds its lease.
+    ///
+    /// From level 3 on, the run's own period counts from its grant. The job gets that period only when the run ends, so a
+    /// first run that hangs would raise no alert, and neither would one with a new schedule.
+    private func overdueTime(of job: Job?, running run: ClaimSlot) -> LogTime {
+        guard settings.hasLevel3 else { return job?.overdueAt ?? .never }
+        var period = claimStore.details(ofClaim: run).job.period
+        if period == .zero, let job, !job.hasEndedRun { period = job.period }
+        let ownTime = period == .zero ? .never : claimStore.claims[run].grantedAt + Job.timeUntilOverdue(period: period)
+        guard let job, job.hasEndedRun else { return ownTime }
+        return min(job.overdueAt, ownTime)
     }
 
     /// The number of jobs with an unrepaired failure.
@@ -104,15 +110,17 @@ extension StateMachine {
     }
 
     private func view(of job: Job, running run: ClaimSlot?) -> JobView {
-        var overdueAt = job.overdueAt
-        if !job.hasEndedRun { overdueAt = run.map(overdueTime(ofFirstRun:)) ?? .never }
-        // A job that has not begun yet has all its time left.
-        let overdueIn = overdueAt == .never ? Job.timeUntilOverdue(period: job.period) : overdueAt - logTime
+        let overdueAt = run.map { overdueTime(of: job, running: $0) } ?? job.overdueAt
+        var period = job.period
+        if period == .zero, settings.hasLevel3, let run { period = claimStore.details(ofClaim: run).job.period }
         var view = JobView(
-            name: String(decoding: job.name, as: UTF8.self), period: job.period, lastSuccess: job.lastSuccess,
-            lastFailure: job.lastFailure, done: job.completions.map(\.occurrence), overdueIn: overdueIn)
+            name: String(decoding: job.name, as: UTF8.self), period: period, lastSuccess: job.lastSuccess,
+            lastFailure: job.lastFailure, done: job.completions.map(\.occurrence),
+            overdueIn: period == .zero ? .zero : overdueAt - logTime)
         view.unrepaired = job.unrepaired
         view.nextRun = job.nextRun.map { NextRunView(dueAt: $0.dueAtWallTime, isMissed: isMissed(job)) }
+        view.isInFirstRetry =
+            run.map { job.hasFailedOnlyOnce(at: Text.string(claimStore.occurrence(ofClaim: $0))) } ?? false
         view.running = run.map { run in
             RunningJob(
                 claimID: claimStore.claims[run].id, token: claimStore.claims[run].token,

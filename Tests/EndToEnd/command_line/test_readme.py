@@ -14,7 +14,7 @@ from harness.command_line import Dev
 from harness.deployment import session, succeed
 from harness.examples import example
 from harness.paths import TOP
-from harness.timing import avoid_midnight, wait_for
+from harness.timing import wait_for
 
 PATH = session(example("readme-session"))[0].splitlines(keepends=True)[0]
 #: A person reads and types between two commands.

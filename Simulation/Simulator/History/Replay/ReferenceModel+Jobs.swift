@@ -199,11 +199,16 @@ extension ReferenceModel {
                 let isAsked = asking.contains { $0.name == job.name }
                 return NextRunView(dueAt: next.wallTime, isMissed: !isAsked && logTime - next.due >= .seconds(900))
             }
-            if !job.hasRun { view.overdueIn = view.period / 4 * 5 }
             if let run = runs.first(where: { $0.name == job.name }), let grant = run.grant {
-                if settings.level >= 3, !job.hasRun, let period = run.job?.terms.period, period > .zero {
-                    view.overdueIn = period / 4 * 5 - (logTime - grant.at)
+                let asked = run.job?.terms.period ?? .zero
+                let period = asked == .zero && !job.hasRun ? view.period : asked
+                if settings.level >= 3, period > .zero {
+                    let left = period / 4 * 5 - (logTime - grant.at)
+                    view.overdueIn = job.hasRun && job.period != nil ? min(view.overdueIn, left) : left
+                    view.period = job.period ?? period
                 }
+                let occurrence = run.job?.occurrence ?? ""
+                view.isInFirstRetry = job.unrepaired == [occurrence] && job.attempts.count { $0 == occurrence } == 1
                 view.running = RunningJob(
                     claimID: run.id, token: grant.token, holder: run.holder, isForced: run.job?.terms.isForced == true,
                     details: details(ofHolder: run))

@@ -54,6 +54,11 @@ extension StateMachine {
 
     package var pauseCount: Int { claimStore.pauseStore.entries.count }
 
+    /// The number of pauses that have no end, or more than a day left. They may have been forgotten.
+    package var longPauseCount: Int {
+        claimStore.pauseStore.entries.count { $0.view(at: logTime).remaining.map { $0 > .seconds(86_400) } ?? true }
+    }
+
     /// Whether any pause has a duration. Without regular entries, a leader change would prolong it.
     package var hasTimedPauses: Bool { claimStore.pauseStore.nextEnd != .never }
 

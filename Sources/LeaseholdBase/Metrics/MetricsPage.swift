@@ -1,6 +1,6 @@
 /// Metrics in the text format of Prometheus.
 ///
-/// Names and labels are not escaped: they come from the program, never from clients.
+/// Only the values of labels are escaped. Names come from the program, never from clients.
 public struct MetricsPage: Sendable {
     /// The value of `Content-Type`.
     public static let mediaType = "text/plain; version=0.0.4; charset=utf-8"
@@ -23,6 +23,12 @@ public struct MetricsPage: Sendable {
     public mutating func addGauges(_ name: String, _ help: String, by label: String, _ values: [(String, UInt64)]) {
         addHeader(name, "gauge", help)
         for (labelValue, value) in values { addSample(name, (label, labelValue), value) }
+    }
+
+    /// Adds a gauge whose samples another page has collected.
+    package mutating func addGauges(_ name: String, _ help: String, samples: MetricsPage) {
+        addHeader(name, "gauge", help)
+        text += samples.text
     }
 
     /// Adds a value that only rises while the process runs.
@@ -67,7 +73,8 @@ public struct MetricsPage: Sendable {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    private mutating func addSample(_ name: String, _ label: (name: String, value: String)?, _ value: some Numeric) {
+    /// Adds one line without a header.
+    package mutating func addSample(_ name: String, _ label: (name: String, value: String)?, _ value: some Numeric) {
         text += "\(name)\(label.map { "{\($0.name)=\"\(Self.escaped($0.value))\"}" } ?? "") \(value)\n"
     }
 }

@@ -81,7 +81,7 @@ struct APICall: HTTPCall {
         case .forceEnd(let end): return try core.submit(.forceEnd(end), timeout: timeout, now: now)
         case .status, .cluster: return try core.getStatus(timeout: timeout, now: now)
         // Other calls, or the gateway itself, answer these.
-        case .acquire, .renew, .partitions, .openAPI, .live, .ready, .page, .watch, .metrics:
+        case .acquire, .renew, .partitions, .scrape, .openAPI, .live, .ready, .page, .watch, .metrics:
             throw .invalid(.notSupported)
         }
     }

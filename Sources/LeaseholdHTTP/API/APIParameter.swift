@@ -6,6 +6,8 @@ package struct APIParameter: Sendable {
     /// What values a parameter takes.
     package enum Kind: Hashable, Sendable {
         case text
+        /// Text in the query, which may be given several times.
+        case texts
         /// The name of a lease.
         case name
         /// Text that matches a regular expression.
@@ -84,7 +86,8 @@ struct APIArguments {
                 let known = parameters.map(\.name).joined(separator: ", ")
                 throw .usage("unknown parameter '\(name)'; \(route.path) takes \(known.isEmpty ? "none" : known)")
             }
-            guard !(0..<index).contains(where: { values[$0].key == name }) else {
+            let isRepeated = (0..<index).contains { values[$0].key == name }
+            guard !isRepeated || parameters.contains(where: { $0.name == name && $0.kind == .texts }) else {
                 throw .usage("'\(name)' is given twice")
             }
         }
@@ -105,6 +108,12 @@ struct APIArguments {
 
     /// The value of a parameter. Nil if it is missing or null.
     func value(_ name: String) -> JSON? { object[name] }
+
+    /// All values of a parameter of the query.
+    func texts(_ name: String) -> [String] {
+        guard case .object(let members) = object else { return [] }
+        return members.filter { $0.key == name }.compactMap(\.value.stringValue)
+    }
 
     func text(_ name: String) throws(HTTPError) -> String? {
         guard let value = value(name) else { return nil }

@@ -32,6 +32,7 @@ package enum APIRequest: Hashable, Sendable {
     case history(name: String)
     case jobs(prefix: String, after: String, limit: Int)
     case forgetJob(name: String)
+    case scrape(ScrapeSelection)
     case partitions(AssignmentRequest, wait: Nanoseconds)
     case forceEnd(ForcedEnd)
     case records(RecordsRequest)
@@ -90,6 +91,7 @@ package enum APIRequest: Hashable, Sendable {
                 prefix: try arguments.text("prefix") ?? "", after: try arguments.text("after") ?? "",
                 limit: try arguments.number("limit", in: 1...WireLimits.pageLeases) ?? WireLimits.pageLeases)
         case .forgetJob: self = .forgetJob(name: name)
+        case .scrape: self = .scrape(try ScrapeSelection(arguments))
         case .partitions, .assignment:
             let read = AssignmentRequest(
                 group: name, worker: try arguments.identifier("worker").map { WorkerID($0) },
@@ -120,7 +122,7 @@ package enum APIRequest: Hashable, Sendable {
         }
     }
 
-    private static func validate(name: String) throws(HTTPError) {
+    static func validate(name: String) throws(HTTPError) {
         guard name.withBytes({ $0.leaseNameError != nil }) else { return }
         throw HTTPError(
             .nameInvalid,

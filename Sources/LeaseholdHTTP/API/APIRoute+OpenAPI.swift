@@ -148,6 +148,7 @@ extension APIRoute {
         case .openAPI: ("getDescription", Content(["application/json": JSONSchema(type: "object")]))
         case .live: ("getLiveness", .text)
         case .ready: ("getReadiness", .text)
+        case .scrape: ("getMetricsByName", .text)
         case .metrics: ("getMetrics", .text)
         case .page: ("getPage", Content(["text/html": .string]))
         }
@@ -179,6 +180,7 @@ extension APIParameter {
     fileprivate var schema: JSONSchema {
         switch kind {
         case .text: .string
+        case .texts: .string.inArray
         case .name: .one(.leaseName)
         case .pattern(let pattern): .matching(pattern)
         case .duration(let word): .matching(#"^(([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+\#(word.map { "|" + $0 } ?? ""))$"#)

@@ -7,7 +7,7 @@ package enum APIOperation: Hashable, Sendable, CaseIterable {
     case record, records, putRecord, deleteRecord
     case partitions, assignment
     case revoke
-    case jobs, forgetJob
+    case jobs, forgetJob, scrape
     case openAPI, live, ready, metrics, page
 
     /// Whether the response contains nothing about the cluster. Such requests need no identity, and any host name will
@@ -192,6 +192,15 @@ package struct APIRoute: Sendable {
             .get, prefix + "assignments/", .assignment, "Read which partitions of a group a worker should own",
             [APIParameter("worker", .identifier, "the ID that the worker has registered", isRequired: true)]
                 + groupChange),
+        APIRoute(
+            .get, prefix + "metrics", .scrape,
+            "Metrics of jobs, leases and groups by name, in the format of Prometheus",
+            [
+                APIParameter("jobs", .texts, "the beginnings of the names of jobs"),
+                APIParameter("leases", .texts, "leases that must always have a holder"),
+                APIParameter("services", .texts, "services that must always have a member"),
+                APIParameter("groups", .texts, "partition groups whose partitions must always have owners"),
+            ]),
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes"),
         APIRoute(

@@ -147,6 +147,7 @@ extension APIRequest {
         // A repeated renewal does no harm, so it needs no ID.
         case .renew(let request): call = RenewCall(request, CallChannel(context))
         case .partitions(let request, let wait): call = PartitionsCall(request, wait: wait, CallChannel(context))
+        case .scrape(let selection): call = ScrapeCall(selection, CallChannel(context))
         default: call = APICall(self, channel)
         }
         return fields.cluster.map { ClusterCheckedCall(call, cluster: $0) } ?? call

@@ -196,6 +196,7 @@ extension RequestAnswer {
         switch self {
         case .records(let response): response.page.hasMore
         case .page(let response): response.page.hasMore
+        case .jobs(let response): response.page.hasMore
         default: false
         }
     }

@@ -22,6 +22,8 @@ extension Replica {
         page.addGauge(
             "leasehold_jobs_failing", "Scheduled jobs with an unrepaired failure, unless its first retry is running.",
             machine.failingJobCount)
+        page.addGauge(
+            "leasehold_long_pauses", "Pauses without an end, or with more than a day left.", machine.longPauseCount)
         page.addGauge(ReservedNamespace.sessionMetric, "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_partitions_unowned", "Partitions that no worker owns.", machine.unownedPartitionCount)
         page.addGauge(

@@ -41,10 +41,12 @@ def cause_decisions(node):
 
 @pytest.fixture(scope="module")
 def metrics(module_stage):
-    """The text of a node's metrics."""
+    """The text of a node's metrics, with those by name."""
     cluster = start_cluster(module_stage, backup_dir=f"{module_stage.directory}/backups")
     cause_decisions(cluster.leader())
-    text = Caller(cluster.leader().http_address, tls=cluster.identity).get("/metrics")
+    caller = Caller(cluster.leader().http_address, tls=cluster.identity)
+    caller.post("acquire", name="job", ttl="1m", occurrence="1")
+    text = caller.get("/metrics") + caller.get("/leasehold/v1/metrics?jobs=&leases=kept&groups=orders")
     cluster.stop()
     return text
 
@@ -83,9 +85,15 @@ def test_prometheus_fills_every_panel(stage):
     query = start_prometheus(cluster)
     cause_decisions(cluster.leader())
     for panel in json.loads((FILES / "dashboard.json").read_text())["panels"]:
-        for target in panel["targets"]:
+        # The tests of the alerts by name fill the other panels.
+        for target in (target for target in panel["targets"] if "leasehold:" not in target["expr"]):
             expression = target["expr"].replace("$job", "leasehold").replace("$__rate_interval", "1m")
             wait_for(lambda: query(expression), 30, f"data for the panel {panel['title']}", 0.2)
+
+
+def test_single_values_of_the_dashboard_vanish_with_their_nodes():
+    panels = [panel for panel in json.loads((FILES / "dashboard.json").read_text())["panels"] if panel["type"] == "stat"]
+    assert {target.get("instant") for panel in panels for target in panel["targets"]} == {True}
 
 
 def test_each_decision_is_counted_once(stage):

@@ -125,6 +125,15 @@ def test_service_monitor_scrapes_all_pods_once(render):
     assert monitor["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
 
 
+def test_service_monitor_scrapes_by_name_only_if_names_are_given(render):
+    assert len(render(EVERYTHING)["ServiceMonitor/leasehold"]["spec"]["endpoints"]) == 1
+    names = re.search(r"--set '(\S+)'", example("k8s-alerts"))[1]
+    nodes, by_name = render(f"{EVERYTHING},{names}")["ServiceMonitor/leasehold"]["spec"]["endpoints"]
+    assert by_name["params"] == {"jobs": ["cron/"], "leases": ["billing/leader"]}
+    assert by_name["relabelings"][0]["replacement"] == "names@" + nodes["relabelings"][0]["replacement"]
+    assert by_name["tlsConfig"] == nodes["tlsConfig"] and "path" not in nodes
+
+
 def test_network_policy_opens_the_peer_port_only_to_nodes(render):
     objects = render("networkPolicy.clients[0].podSelector.matchLabels.app=worker")
     policy, nodes = objects["NetworkPolicy/leasehold"]["spec"], objects["StatefulSet/leasehold"]["spec"]["selector"]

@@ -2,7 +2,6 @@
 
 import json
 import pathlib
-import shutil
 import signal
 import urllib.parse
 import urllib.request
@@ -19,12 +18,12 @@ FILES = TOP / "Tools/packaging/monitoring"
 class Prometheus:
     """Runs in a folder that has the files which its configuration names."""
 
-    def __init__(self, folder, configuration, interval="1s"):
+    def __init__(self, folder, configuration, interval="1s", edit_rules=str):
         self._file = folder / "prometheus.yml"
         self._interval = interval
         self._address = f"127.0.0.1:{free_base() + 1}"
         self._write(configuration)
-        shutil.copy(FILES / "alerts.yml", folder)
+        (folder / "alerts.yml").write_text(edit_rules((FILES / "alerts.yml").read_text()))
         flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={self._address}"]
         with open(folder / "prometheus.log", "wb") as log:
             self._process = processes.start(["prometheus", *flags], cwd=folder, stderr=log)
@@ -47,12 +46,12 @@ class Prometheus:
             return None
 
 
-def start_prometheus(cluster, interval="1s"):
+def start_prometheus(cluster, interval="1s", more_scrapes="", edit_rules=str):
     """Starts Prometheus with the configuration of the documentation. Returns a function that runs a query."""
     folder = pathlib.Path(cluster.identity).parent
     _, secret = new_credential(cluster.line, "client/prometheus")
-    configuration = example("prometheus-config")
+    configuration = example("prometheus-config") + more_scrapes
     for node in cluster.running:
         configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)
     (folder / "prometheus.credential").write_text(secret)
-    return Prometheus(folder, configuration, interval).query
+    return Prometheus(folder, configuration, interval, edit_rules).query

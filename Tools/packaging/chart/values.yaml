@@ -89,9 +89,11 @@ monitoring:
   # These two need the Prometheus operator. Its selectors must match the labels.
   serviceMonitor:
     enabled: false
-    # The Secret with the certificate of a client, which needs no rights.
+    # The Secret with the certificate of a client, which needs the permission read only for the names below.
     secretName: prometheus-tls
     interval: 15s
+    # Alerts by name: the prefixes of jobs, and what must always have a holder.
+    names: {jobs: [], leases: [], services: [], groups: []}
     labels: {}
   # The rules cover all Leasehold clusters that a Prometheus scrapes, so enable them in only one release.
   alerts:

@@ -191,7 +191,7 @@ tests:
     alert_rule_test: [{eval_time: 9m, alertname: LeaseholdJobsMissed, exp_alerts: []}]
     promql_expr_test:
       - expr: count(ALERTS{alertname="LeaseholdJobsMissed", alertstate="firing"})
-        eval_time: 10m
+        eval_time: 12m
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
@@ -308,3 +308,144 @@ tests:
       - expr: count(ALERTS{alertname="LeaseholdAutomationPaused", alertstate="firing"})
         eval_time: 85m
         exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      # Each job alerts once, and the counts alert only for a job that the scrape does not select.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_job_failing{job="names@leasehold", instance="1", name="a"}', values: 1x30}
+      - {series: 'leasehold_job_failing{job="names@leasehold", instance="2", name="a"}', values: 1x30}
+      - {series: 'leasehold_job_failing{job="names@leasehold", instance="1", name="b"}', values: 0x9 1x20}
+      - {series: 'leasehold_jobs_failing{job="leasehold", instance="1"}', values: 1x9 2x9 3x10}
+      - {series: 'leasehold_job_missed{job="names@leasehold", instance="1", name="c"}', values: 0x9 1x20}
+      - {series: 'leasehold_job_missed{job="names@leasehold", instance="2", name="c"}', values: 0x9 1x20}
+      - {series: 'leasehold_jobs_missed{job="leasehold", instance="1"}', values: 0x9 1x20}
+      - {series: 'leasehold_job_overdue{job="names@leasehold", instance="1", name="c"}', values: 0x11 1x18}
+      - {series: 'leasehold_job_overdue{job="names@leasehold", instance="1", name="d"}', values: 0x19 1x10}
+      - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x11 1x7 2x10}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobFailing", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="c"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 26m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobFailing", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobFailing", job="leasehold", name="b"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="c"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobOverdue", job="leasehold", name="d"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsFailing", job="leasehold"}', value: 1}
+  - interval: 1m
+    input_series:
+      # A deployment and one failure alert nobody. A pause silences a lease that has stopped.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_lease_holders{job="names@leasehold", instance="1", name="a"}', values: 1 0 1x7 0x20}
+      - {series: 'leasehold_lease_holders{job="names@leasehold", instance="2", name="a"}', values: 1 0 1x7 0x20}
+      - {series: 'leasehold_lease_recent_failures{job="names@leasehold", instance="1", name="a"}', values: 1x9 3x20}
+      - {series: 'leasehold_lease_recent_failures{job="names@leasehold", instance="2", name="a"}', values: 1x9 3x20}
+      - {series: 'leasehold_lease_paused{job="names@leasehold", instance="1", name="a"}', values: 0x19 1x10}
+      - {series: 'leasehold_lease_paused{job="names@leasehold", instance="2", name="a"}', values: 0x19 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdHoldersFailing", job="leasehold", name="a"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdHoldersFailing", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdNoHolder", job="leasehold", name="a"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 21m
+        exp_samples: []
+  - interval: 1m
+    input_series:
+      # A rebalance, then a crashing consumer, then a pause. Another group has no workers.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_group_partitions_unowned{job="names@leasehold", instance="1", name="a"}', values: 0 4 0x7 1x14 0x20}
+      - {series: 'leasehold_group_partitions_unowned{job="names@leasehold", instance="2", name="a"}', values: 0 4 0x7 1x14 0x20}
+      - {series: 'leasehold_group_partitions_paused{job="names@leasehold", instance="1", name="a"}', values: 0x24 4x20}
+      - {series: 'leasehold_group_partitions_paused{job="names@leasehold", instance="2", name="a"}', values: 0x24 4x20}
+      - {series: 'leasehold_group_recent_failures{job="names@leasehold", instance="1", name="a"}', values: 0x9 3x14 0x20}
+      - {series: 'leasehold_group_recent_failures{job="names@leasehold", instance="2", name="a"}', values: 0x9 3x14 0x20}
+      - {series: 'leasehold_group_paused{job="names@leasehold", instance="1", name="a"}', values: 0x24 1x20}
+      - {series: 'leasehold_group_paused{job="names@leasehold", instance="2", name="a"}', values: 0x24 1x20}
+      - {series: 'leasehold_group_partitions{job="names@leasehold", instance="1", name="b"}', values: 8x19 0x25}
+      - {series: 'leasehold_partitions_unowned{job="leasehold", instance="1"}', values: 0 4 0x7 1x14 4x20}
+      - {series: 'leasehold_partitions_declined{job="leasehold", instance="1"}', values: 0x45}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 23m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdGroupUnowned", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdGroupFailing", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdGroupUnowned", job="leasehold", name="b"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdGroupUnowned", job="leasehold", name="b"}', value: 1}
+  - interval: 1m
+    input_series:
+      # The scrape is cut short, and selects nothing. Then it is refused, and then the cluster is down.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x19 stale}
+      - {series: 'up{job="names@leasehold", instance="1"}', values: 1x9 0x20}
+      - {series: 'up{job="names@leasehold", instance="2"}', values: 1x9 0x20}
+      - {series: 'leasehold_scrape_truncated{job="names@leasehold", instance="1"}', values: 1x9 stale}
+      - {series: 'leasehold_scrape_truncated{job="names@leasehold", instance="2"}', values: 1x9 stale}
+      - {series: 'leasehold_prefix_jobs{job="names@leasehold", instance="1", prefix="a/"}', values: 0x9 stale}
+      - {series: 'leasehold_prefix_jobs{job="names@leasehold", instance="2", prefix="a/"}', values: 0x9 stale}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdScrapeTruncated", job="leasehold"}', value: 1}
+          - {labels: '{alertname="LeaseholdPrefixEmpty", job="leasehold"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 13m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdScrapeFails", job="leasehold"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdOutage", job="leasehold"}', value: 1}
+  - interval: 1m
+    input_series:
+      # A restored cluster answers reads in its quarantine, but grants nothing.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_lease_holders{job="names@leasehold", instance="1", name="a"}', values: 0x10}
+      - {series: 'leasehold_lease_holders{job="names@leasehold", instance="2", name="a"}', values: 0x10}
+      - {series: 'leasehold_problems{job="leasehold", instance="1", code="quarantine"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdOutage", job="leasehold"}', value: 1}
+  - interval: 1m
+    input_series:
+      # A pause is forgotten.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_long_pauses{job="leasehold", instance="1"}', values: 1x70}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 59m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 61m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdLongPause", job="leasehold"}', value: 1}

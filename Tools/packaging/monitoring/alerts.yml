@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. They expect one job for the nodes of each cluster, with a name that begins with "leasehold".
+# A scrape by name has a job such as names@leasehold, which ends with that of its cluster.
 groups:
   - name: leasehold
     rules:
@@ -141,22 +142,31 @@ groups:
         annotations:
           summary: "A client of {{ $labels.instance }} renews a claim that the cluster has not granted yet."
           description: "If volumes were restored from snapshots, run leasehold backup restore. Otherwise a client sends wrong IDs."
+      # The next four leave out what a scrape by name has alerts for.
       # The gauge leaves out a job while the first retry of its failure runs, however long that takes.
       - alert: LeaseholdJobsFailing
-        expr: max by (job) (leasehold_jobs_failing and leasehold_raft_is_leader == 1) > 0
+        expr: >-
+          max by (job) (leasehold_jobs_failing and leasehold_raft_is_leader == 1)
+          - (sum by (job) (leasehold:job_failing) or 0 * max by (job) (leasehold_jobs_failing)) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Scheduled jobs with a failure that no run has repaired: {{ $value }}."
           description: "Run leasehold job list for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
       - alert: LeaseholdJobsMissed
-        expr: max by (job) (leasehold_jobs_missed and leasehold_raft_is_leader == 1) > 0
+        expr: >-
+          max by (job) (leasehold_jobs_missed and leasehold_raft_is_leader == 1)
+          - (sum by (job) (leasehold:job_missed) or 0 * max by (job) (leasehold_jobs_missed)) > 0
+        # The two scrapes see a missed run at different times.
+        for: 2m
         labels: {severity: warning}
         annotations:
           summary: "Scheduled jobs that no machine has started 15 minutes after their time: {{ $value }}."
           description: "Run leasehold job list. Check the scheduler and its mail on the job's machines, and run the job's usual command. Retire a job with leasehold job forget."
       - alert: LeaseholdJobsOverdue
-        expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
+        expr: >-
+          max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1)
+          - (sum by (job) (leasehold:job_overdue) or 0 * max by (job) (leasehold_jobs_overdue)) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -166,12 +176,20 @@ groups:
         # A decline ends for a few seconds when its worker tries again.
         expr: >-
           max by (job) (leasehold_partitions_unowned + max_over_time(leasehold_partitions_declined[2m])
-          and leasehold_raft_is_leader == 1) > 0
+          and leasehold_raft_is_leader == 1)
+          - (sum by (job) (leasehold:group_partitions_unowned + leasehold:group_partitions_paused) or 0 * max by (job) (leasehold_partitions_unowned)) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Partitions have no owner, or their work keeps failing."
           description: "Find the group on the live page, run leasehold partitions, and read the logs of the workers. leasehold status shows whether the group is paused."
+      - alert: LeaseholdLongPause
+        expr: max by (job) (leasehold_long_pauses and leasehold_raft_is_leader == 1) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Pauses without an end, or with more than a day left: {{ $value }}."
+          description: "leasehold status shows their prefixes, authors and notes. End a forgotten pause with leasehold resume PREFIX."
       - alert: LeaseholdCertificateExpires
         expr: >-
           leasehold_certificate_expiration_timestamp_seconds - time()
@@ -211,3 +229,120 @@ groups:
         annotations:
           summary: "Backups at {{ $labels.instance }} fail again and again."
           description: "The log event backup_failed shows the reason."
+  - name: leasehold-names
+    rules:
+      # Every node answers a scrape by name. These rules keep one series for each name, under the job of its cluster.
+      - record: leasehold:job_missed
+        expr: max by (job, name) (label_replace(leasehold_job_missed, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:job_overdue
+        expr: max by (job, name) (label_replace(leasehold_job_overdue, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:job_failing
+        expr: max by (job, name) (label_replace(leasehold_job_failing, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:lease_holders
+        expr: max by (job, name) (label_replace(leasehold_lease_holders, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:lease_paused
+        expr: max by (job, name) (label_replace(leasehold_lease_paused, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:lease_recent_failures
+        expr: max by (job, name) (label_replace(leasehold_lease_recent_failures, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:group_partitions
+        expr: max by (job, name) (label_replace(leasehold_group_partitions, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:group_partitions_unowned
+        expr: max by (job, name) (label_replace(leasehold_group_partitions_unowned, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:group_partitions_paused
+        expr: max by (job, name) (label_replace(leasehold_group_partitions_paused, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:group_paused
+        expr: max by (job, name) (label_replace(leasehold_group_paused, "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:group_recent_failures
+        expr: max by (job, name) (label_replace(leasehold_group_recent_failures, "job", "$1", "job", ".*@(.*)"))
+      # An outage has its own alert, which replaces all of these.
+      - alert: LeaseholdJobMissed
+        expr: >-
+          leasehold:job_missed > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        labels: {severity: warning}
+        annotations:
+          summary: "No machine has started the job {{ $labels.name }} 15 minutes after its time."
+          description: "Check the scheduler and its mail on the job's machines, and run the job's usual command. To retire it, run leasehold job forget {{ $labels.name }}."
+      - alert: LeaseholdJobOverdue
+        expr: >-
+          leasehold:job_overdue > 0 unless leasehold:job_missed > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.name }} has not succeeded for a period and a quarter."
+          description: "leasehold job list {{ $labels.name }} shows whether it is paused, hangs or fails."
+      - alert: LeaseholdJobFailing
+        expr: >-
+          leasehold:job_failing > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.name }} has a failure that no run has repaired."
+          description: "leasehold job list {{ $labels.name }} shows the occurrence and the reason. Remove the cause, and run the job's usual command again."
+      - alert: LeaseholdNoHolder
+        expr: >-
+          leasehold:lease_holders == 0 unless leasehold:lease_paused > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The lease or service {{ $labels.name }} has no holder."
+          description: "leasehold history {{ $labels.name }} shows the last holders, and why they ended. Start their program, or read its log."
+      - alert: LeaseholdHoldersFailing
+        expr: >-
+          leasehold:lease_recent_failures >= 3 unless leasehold:lease_paused > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} holders of {{ $labels.name }} have failed or expired in ten minutes."
+          description: "leasehold history {{ $labels.name }} shows their machines and reasons."
+      - alert: LeaseholdGroupUnowned
+        expr: >-
+          (leasehold:group_partitions_unowned > 0 or leasehold:group_partitions == 0) unless leasehold:group_paused > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.name }} has partitions without an owner."
+          description: "leasehold partitions {{ $labels.name }} shows the partitions and workers. Start the workers, or read their logs."
+      - alert: LeaseholdGroupFailing
+        expr: >-
+          leasehold:group_recent_failures >= 3
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} owners of one partition of {{ $labels.name }} have failed or expired in ten minutes."
+          description: "leasehold partitions {{ $labels.name }} shows failing partitions, and leasehold history {{ $labels.name }}/NUMBER shows the reasons."
+      # A job stays known for an hour after its last target has vanished.
+      - alert: LeaseholdScrapeFails
+        expr: >-
+          label_replace(label_replace(
+          max by (job) (max_over_time(up{job=~".*@leasehold.*"}[1h])) unless max by (job) (leasehold_scrape_truncated),
+          "scrape", "$1", "job", "(.*)"), "job", "$1", "job", ".*@(.*)")
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scrape {{ $labels.scrape }} fails at all nodes, so its names raise no alerts."
+          description: "Request its URL with curl to read the error. Its identity needs the permission read for every name and prefix."
+      - alert: LeaseholdScrapeTruncated
+        expr: >-
+          label_replace(label_replace(max by (job) (leasehold_scrape_truncated) > 0,
+          "scrape", "$1", "job", "(.*)"), "job", "$1", "job", ".*@(.*)")
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scrape {{ $labels.scrape }} leaves out jobs or partitions, because it selects too many."
+          description: "Divide its prefixes and groups among several scrapes."
+      - alert: LeaseholdPrefixEmpty
+        expr: >-
+          max by (job, prefix) (label_replace(leasehold_prefix_jobs, "job", "$1", "job", ".*@(.*)")) == 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The prefix '{{ $labels.prefix }}' selects no job."
+          description: "Compare it with the names in leasehold job list. A job is known only after its first request."

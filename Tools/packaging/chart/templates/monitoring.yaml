@@ -9,19 +9,28 @@ spec:
   selector:
     matchLabels: {{- include "leasehold.nodeLabels" $ | nindent 6 }}
   endpoints:
+    {{- $monitor := . }}
+    {{- $params := dict }}
+    {{- range $key, $names := .names }}{{ if $names }}{{ $_ := set $params $key $names }}{{ end }}{{ end }}
+    {{- range $isByName := ternary (list false) (list false true) (empty $params) }}
     - port: https
       scheme: https
-      interval: {{ .interval | quote }}
+      interval: {{ $monitor.interval | quote }}
+      {{- if $isByName }}
+      path: /leasehold/v1/metrics
+      params: {{ toJson $params }}
+      {{- end }}
       tlsConfig:
         serverName: localhost
-        ca: {secret: {name: {{ .secretName | quote }}, key: ca.crt}}
-        cert: {secret: {name: {{ .secretName | quote }}, key: tls.crt}}
-        keySecret: {name: {{ .secretName | quote }}, key: tls.key}
+        ca: {secret: {name: {{ $monitor.secretName | quote }}, key: ca.crt}}
+        cert: {secret: {name: {{ $monitor.secretName | quote }}, key: tls.crt}}
+        keySecret: {name: {{ $monitor.secretName | quote }}, key: tls.key}
       relabelings:
-        # The alerts expect one job for each cluster, with a name that begins with "leasehold".
-        - {action: replace, targetLabel: job, replacement: "leasehold/{{ $.Release.Namespace }}/{{ $.Release.Name }}"}
+        # The alerts expect one job for each cluster that begins with "leasehold", and find it in that of the names.
+        - {action: replace, targetLabel: job, replacement: "{{ if $isByName }}names@{{ end }}leasehold/{{ $.Release.Namespace }}/{{ $.Release.Name }}"}
         # The address of a pod changes with each restart.
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+    {{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values.monitoring.alerts }}

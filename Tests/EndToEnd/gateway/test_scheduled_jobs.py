@@ -4,6 +4,7 @@ import json
 import os
 import re
 import sys
+import time
 
 import pytest
 
@@ -12,7 +13,18 @@ from harness.access import new_credential, set_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.examples import example
-from harness.gateway import API, Caller, SecureCluster, followers, metrics_of, queue_length, reachable, start_http
+from harness.gateway import (
+    API,
+    Caller,
+    SecureCluster,
+    followers,
+    metrics_of,
+    queue_length,
+    reachable,
+    refused,
+    start_gateway,
+    start_http,
+)
 from harness.python_client import environment
 from harness.timing import avoid_midnight, wait_for
 
@@ -55,7 +67,7 @@ def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
     line = CommandLine(stage.binary, cluster.endpoints, PATH=f"{stage.directory}:{os.environ['PATH']}")
     status, output, error = processes.run(["bash", "-c", example("job-force")], 60, env=line.environment)
     assert status == 0, error
-    assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed.*\)\n", output), output
+    assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed.*\) .*\n", output), output
 
 
 def test_requests_of_the_manual_record_a_success_and_skip_the_second_run(address):
@@ -122,6 +134,53 @@ def test_invalid_options_are_explained(caller):
     invalid += [{key: value, "occurrence": "a"} for key, value in (("period", "0s"), ("max_attempts", 0), ("capacity", 2))]
     for options in invalid:
         assert next(iter(options)) in caller.post("acquire", 400, name="invalid", ttl="15s", **options)["message"]
+
+
+@pytest.fixture(params=["node", "gateway"])
+def entrance(request, stage, cluster, address):
+    """A caller of a follower, or of a gateway."""
+    return Caller(address if request.param == "node" else start_gateway(stage, cluster)[0])
+
+
+def test_latest_request_states_the_next_run_even_if_it_is_skipped(entrance, name):
+    def acquire(next_run, seconds, status):
+        body = {"name": name, "occurrence": "Friday", "period": "72h", "ttl": "10m"}
+        began = time.time()
+        found, answer = entrance.ask("POST", API + "acquire", body, Leasehold_Next_Run=next_run)
+        ended = time.time()
+        assert found == status, answer
+        (job,) = jobs(entrance, name)
+        assert began - 1 <= job["next_run_at_ms"] / 1000 - seconds <= ended + 1
+        assert (job["period_ms"], job["missed"]) == (72 * 3_600_000, False)
+        return answer
+
+    claim = acquire("71h30m", 71.5 * 3_600, 200)["claim"]
+    entrance.post("release", name=name, claim=claim, succeeded=True)
+    assert acquire("2h", 2 * 3_600, 409)["error"] == "already_done"
+
+
+def test_request_without_a_next_run_clears_it_only_for_another_occurrence(entrance, name):
+    job = {"name": name, "period": "24h", "ttl": "10m"}
+    _, grant = entrance.ask("POST", API + "acquire", job | {"occurrence": "Monday"}, Leasehold_Next_Run="24h")
+    entrance.post("release", name=name, claim=grant["claim"], succeeded=True)
+    stated = jobs(entrance, name)[0]["next_run_at_ms"]
+    entrance.post("acquire", 409, occurrence="Monday", **job)
+    assert stated is not None and jobs(entrance, name)[0]["next_run_at_ms"] == stated
+    entrance.post("acquire", occurrence="Tuesday", **job)
+    assert jobs(entrance, name)[0]["next_run_at_ms"] is None
+
+
+def test_invalid_next_run_is_explained_and_grants_nothing(entrance, name):
+    def check(value, cause, **options):
+        body = {"name": name, "ttl": "10m", **options}
+        refused(entrance, "POST", API + "acquire", 400, "usage", cause, body, Leasehold_Next_Run=value)
+
+    for value in ("", "3600", "-1h", "tomorrow", "2030-01-01T00:00:00Z"):
+        check(value, "Leasehold-Next-Run takes a duration", occurrence="Monday", period="24h")
+    for options in ({}, {"occurrence": "Monday"}):
+        check("24h", "Leasehold-Next-Run needs 'occurrence' and 'period'", **options)
+    assert jobs(entrance, name) == []
+    assert entrance.get(f"{API}lease/{name}")["holders"] == []
 
 
 def test_new_job_without_room_is_refused(stage):

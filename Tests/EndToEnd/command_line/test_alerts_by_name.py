@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import time
 import urllib.parse
 
@@ -94,10 +95,11 @@ def test_group_reports_its_worst_partition_outside_pauses(cluster, caller):
     assert [found[f'group_{each}{{name="gone"}}'] for each in series] == [0] * 5
 
 
-def test_scrape_is_refused_as_a_whole(cluster, caller):
+def test_scrape_is_refused_as_a_whole(cluster, tmp_path):
+    shutil.copy(f"{cluster.identity}/ca.crt", tmp_path)
     _, secret = new_credential(cluster.line, "client/reader")
     cluster.line.value(None, "rule", "add", "client/reader", "read", "a/")
-    reader = Caller(cluster.leader().http_address, tls=cluster.trust, credential=secret)
+    reader = Caller(cluster.leader().http_address, tls=tmp_path, credential=secret)
     for query, status in [("leases=a/1&jobs=a/", 200), ("leases=a/1&leases=b", 403), ("jobs=", 403), ("", 400), ("leases=", 400)]:
         assert reader.ask("GET", API + "metrics?" + query)[0] == status, query
 

@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import textwrap
 import time
 import urllib.parse
 
@@ -18,7 +19,7 @@ from harness.timing import say, wait_for
 
 @pytest.fixture(scope="module")
 def cluster(module_stage):
-    cluster = DeclaredCluster(module_stage, machines=3)
+    cluster = DeclaredCluster(module_stage, machines=3, rule=None)
     cluster.start()
     yield cluster
     cluster.stop()
@@ -146,7 +147,9 @@ def test_prometheus_names_what_has_stopped(stage):
     names = example("prometheus-names").replace("[cron/]", "[cron/, typo/]").replace("[orders]", "[orders, paused/group]")
     names = names.replace("[billing/leader]", "[billing/leader, billing/crashing, billing/healthy, paused/leader]")
     refused = example("prometheus-names").replace("names@", "refused@").replace("[orders]", '[""]')
-    query = start_prometheus(cluster, "5s", names + refused, lambda rules: rules.replace("for: 1h", "for: 1m"))
+    query = start_prometheus(
+        cluster, "5s", textwrap.indent(names + refused, "  "), lambda rules: rules.replace("for: 1h", "for: 1m")
+    )
 
     def expect(alerts, by_seconds):
         try:

@@ -69,9 +69,14 @@ extension RaftNode {
         electionDeadline = now + randomSource.duration(in: timeout...timeout * 2)
     }
 
-    /// Lets the next tick start an election if this node is the only voter, and so has no leader to wait for.
-    package mutating func campaignSoonIfSoleVoter() {
-        if Quorum.isSoleVoter(id, in: membership) { electionDeadline = now }
+    /// Starts the first election of a new cluster early, because it has no leader to wait for.
+    ///
+    /// The delay lets the other founders store the first entry, and makes a split vote unlikely. If the election fails,
+    /// the next one follows after the usual timeout.
+    package mutating func scheduleFirstElection() {
+        guard !Quorum.isSoleVoter(id, in: membership) else { return electionDeadline = now }
+        let timeout = configuration.electionTimeout
+        electionDeadline = now + randomSource.duration(in: timeout / 16...timeout / 4)
     }
 
     /// Gives the election in progress the time that it needs on the current disks and network.

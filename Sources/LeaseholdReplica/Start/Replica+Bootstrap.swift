@@ -42,7 +42,7 @@ extension Replica {
             configuration: configuration.raftConfiguration(incarnation: identity.incarnation), recovery: recovery,
             seed: random.next(), now: now)
         raft.step(.abstain(automation.value.objections.abstains), now: now, into: &turn.raftEffects)
-        raft.campaignSoonIfSoleVoter()
+        raft.scheduleFirstElection()
         bootstrap.complete(payload: entry.payload)
         log(
             .info, "bootstrapped",

@@ -90,7 +90,14 @@ final class LibraryClient: HTTPProgram {
         command("POST acquire", body, id: id) { [unowned self] response, sentAt in
             // An earlier attempt may have been executed.
             if Self.isExpired(response) { return cancel(target) }
-            handleClaim(response, sentAt: sentAt)
+            guard response.status == 202, random.chance(1, in: 4) else { return handleClaim(response, sentAt: sentAt) }
+            // The response is lost. The repeated acquire extends nothing, so the first poll must renew.
+            block(for: ttl / 4)
+            after(ttl / 4) { [unowned self] in
+                command("POST acquire", body, id: id) { [unowned self] response, sentAt in
+                    Self.isExpired(response) ? cancel(target) : handleClaim(response, sentAt: sentAt)
+                }
+            }
         }
         guard random.chance(1, in: 4) else { return }
         // The caller gives up, at any moment of the request or of the wait.
@@ -118,6 +125,8 @@ final class LibraryClient: HTTPProgram {
         guard response.status == 200 else { return wait(for: claim) }
         guard extend(by: json, sentAt: sentAt) else { return wait(for: claim) }
         cancelAll()
+        // Some holders never renew, and rely on the validity of their grant until its end.
+        if random.chance(1, in: 6) { return after(heldUntil - now) { [unowned self] in crash(blockingFor: ttl) } }
         watchDeadline()
         after(ttl / 3 - (now - sentAt)) { [unowned self] in renew(claim) }
         after(random.duration(in: .zero...(.seconds(1)))) { [unowned self] in count(under: claim) }

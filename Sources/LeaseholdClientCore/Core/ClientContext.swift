@@ -27,6 +27,8 @@ package struct ClientContext: Sendable {
     var statuses: [ClaimStatus] = []
     /// The records of that answer.
     var grantedRecords: [GrantedRecord] = []
+    /// See ``AcquiredClaim/isNew``, for that answer.
+    var hasCreatedClaim = false
     var counts = ClientCounts()
     var marks = MarkSet<ClientMark>()
     private var correlationCount: UInt64 = 0

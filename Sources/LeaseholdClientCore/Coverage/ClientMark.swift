@@ -103,4 +103,6 @@ package enum ClientMark: UInt8, CoverageMark {
     case failureReasonDropped
     /// A revocation has given a holder added time, in which its renewals go on.
     case renewedInAddedTime
+    /// The first poll of an HTTP client needed no renewal, because its claim was just created.
+    case firstPollNotRenewed
 }

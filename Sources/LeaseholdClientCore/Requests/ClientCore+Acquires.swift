@@ -72,6 +72,7 @@ extension ClientCore {
     private func acquiredClaim(_ claim: ClaimID, _ status: ClaimStatus, sentAt: MonotonicTime) -> AcquiredClaim {
         let end = cluster.validityEnd(of: status, sentAt: sentAt)
         var result = AcquiredClaim(claim: claim, status: status, sentAt: sentAt, heldUntil: end)
+        if case .waiting = status { result.isNew = context.hasCreatedClaim }
         if let granted = context.grantedRecords.first { result.record = granted.record }
         return result
     }

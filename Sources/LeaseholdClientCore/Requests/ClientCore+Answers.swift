@@ -189,6 +189,7 @@ extension ClientCore {
         let outcome = try Outcome(decoding: &reader, statuses: &context.statuses)
         if !context.grantedRecords.isEmpty { context.grantedRecords.removeAll() }
         while reader.remaining > 0 { context.grantedRecords.append(try GrantedRecord(decoding: &reader)) }
+        if case .acquired(_, .waiting) = outcome { context.hasCreatedClaim = try answer.hasCreatedClaim() }
         guard case .refused(.ended(.revoked, _)) = outcome else { return outcome }
         return .refused(.ended(.revoked, note: try answer.revocation()))
     }

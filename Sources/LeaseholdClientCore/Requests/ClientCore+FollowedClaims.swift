@@ -6,6 +6,8 @@ package import LeaseholdWire
 extension ClientCore {
     /// How often the node is asked again. A node that has fallen silent sends no notice, and only a request shows that.
     private static let followInterval = Nanoseconds.seconds(2)
+    /// How much of its TTL a waiter may lose by ``impliedRenewal(of:now:)``.
+    private static let maxAgeOfNewClaim = Nanoseconds.milliseconds(100)
     /// The timers of long polls end at multiples of this many nanoseconds, so that thousands of them share a turn.
     private static let followResolution: UInt64 = 50_000_000
 
@@ -28,6 +30,13 @@ extension ClientCore {
         }
         requests[request].longPoll = LongPoll(beganAt: renewedAt, endsAt: endsAt)
         return requests.handle(request)
+    }
+
+    /// Returns what a renewal of a claim would show, if its acquire is so recent that it can stand for that renewal.
+    package mutating func impliedRenewal(of acquired: AcquiredClaim, now: MonotonicTime) -> RenewedClaim? {
+        guard acquired.isNew, now - acquired.sentAt <= Self.maxAgeOfNewClaim else { return nil }
+        context.marks.hit(.firstPollNotRenewed)
+        return RenewedClaim(status: acquired.status, heldUntil: acquired.sentAt)
     }
 
     /// Returns the state of a followed claim after its grant, with the record. Nil if a renewal must confirm it first.

@@ -81,6 +81,8 @@ package struct AcquiredClaim: Sendable, Hashable {
     package var sentAt: MonotonicTime
     /// Until when the client holds the lease; ``sentAt`` if it does not.
     package var heldUntil: MonotonicTime
+    /// Whether the claim waits, and the answered attempt has created it. Its TTL then began after ``sentAt``.
+    package var isNew = false
     /// The managed lease, if the acquire asked for one and got it.
     package var lease: LeaseHandle?
     /// The record of the lease at the grant, if the acquire asked for it and it exists.

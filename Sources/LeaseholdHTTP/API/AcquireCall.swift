@@ -66,6 +66,9 @@ struct AcquireCall: HTTPCall {
                 throw .unexpectedAnswer
             }
             let reference = ClaimReference(id: claim.claim, name: acquire.name)
+            if claim.isNew, !channel.isBlocking {
+                channel.context.reportedWaiter = ReportedWaiter(reference: reference, acquired: claim)
+            }
             return try handle(claim.status, of: reference, claim.record, until: claim.heldUntil, &core, now)
         case (.result(let result), .renewing(let claim, _)):
             guard case .done(.renewed(let range)) = result, let renewed = core.renewedClaims[range].first else {

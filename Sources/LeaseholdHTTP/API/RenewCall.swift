@@ -7,7 +7,8 @@ internal import LeaseholdWire
 /// Renews claims for a caller of the JSON API, and may hold the response while all of them wait.
 ///
 /// It renews when the request arrives, and once more if a claim leaves its queue without a sufficient notice. So only the
-/// caller keeps a claim alive, even if a proxy hides that the caller is gone.
+/// caller keeps a claim alive, even if a proxy hides that the caller is gone. The first poll of a claim that its
+/// connection has just created renews nothing, which saves a log entry for each contended grant.
 struct RenewCall: HTTPCall {
     var channel: CallChannel
     private let request: RenewRequest
@@ -19,6 +20,12 @@ struct RenewCall: HTTPCall {
 
     mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
     {
+        if case .begin = event, request.wait != nil, let waiter = channel.context.previousWaiter,
+            request.claims == [waiter.reference], let renewed = core.impliedRenewal(of: waiter.acquired, now: now),
+            follow([renewed], &core, now)
+        {
+            return .wait
+        }
         switch (event, waiting.take()) {
         case (.result(.done(.claimChanged(let notice?))), var renewed?):
             guard let position = request.claims.firstIndex(where: { $0.id == notice.claim }),
@@ -45,17 +52,22 @@ struct RenewCall: HTTPCall {
         _ renewed: [RenewedClaim], _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
         let areWaiting = renewed.allSatisfy { if case .waiting = $0.status { true } else { false } }
-        let since = channel.context.receivedAt
-        if areWaiting, !hasFollowed, let wait = request.wait, now - since < wait,
-            (try? channel.follow(request.claims, renewedAt: since, for: wait, &core, now: now)) != nil
-        {
-            (waiting, hasFollowed) = (renewed, true)
-            return .wait
-        }
+        if areWaiting, follow(renewed, &core, now) { return .wait }
         var results: [Result<JSON, HTTPError>] = []
         for (claim, renewed) in zip(request.claims, renewed) { results.append(result(for: claim, renewed, core, now)) }
         if request.isList { return .respond(HTTPResponse(.object([("claims", .array(results.map(\.json)))]))) }
         return .respond(HTTPResponse(try results[0].get(), status: areWaiting ? .accepted : .ok))
+    }
+
+    /// Begins to wait for a change of the claims, if the request has time left for that. Returns whether it did.
+    private mutating func follow(_ renewed: [RenewedClaim], _ core: inout ClientCore, _ now: MonotonicTime) -> Bool {
+        let since = channel.context.receivedAt
+        guard !hasFollowed, let wait = request.wait, now - since < wait,
+            (try? channel.follow(request.claims, renewedAt: since, for: wait, &core, now: now)) != nil
+        else { return false }
+        waiting = renewed
+        hasFollowed = true
+        return true
     }
 
     private func result(

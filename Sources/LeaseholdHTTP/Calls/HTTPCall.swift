@@ -71,6 +71,10 @@ package struct CallContext: Sendable {
     package var holderWrites: HolderWrites?
     /// The last acquire or renewal of a Kubernetes lease over the caller's connection. A call may change it.
     package var lastRenewal: LastRenewal?
+    /// The waiting claim that the previous call of the connection has reported to the same caller.
+    var previousWaiter: ReportedWaiter?
+    /// The waiting claim that this call has reported.
+    var reportedWaiter: ReportedWaiter?
     /// The ID under which the call sends its command, if the caller has chosen one.
     package var callerID: CallerRequestID?
     /// See ``CallerFields/failureReason``.
@@ -84,6 +88,12 @@ package struct CallContext: Sendable {
         self.receivedAt = receivedAt
         self.timeout = timeout
     }
+}
+
+/// The answer to an acquire that has responded with its position in the queue.
+struct ReportedWaiter: Sendable {
+    let reference: ClaimReference
+    let acquired: AcquiredClaim
 }
 
 /// What a call waits for in its client core.

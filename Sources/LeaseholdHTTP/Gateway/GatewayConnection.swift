@@ -44,6 +44,8 @@ struct GatewayConnection {
     /// What holders of Kubernetes leases have written over this connection.
     var holderWrites = HolderWrites()
     var lastRenewal: LastRenewal?
+    /// What the last call has reported, and to whom. A proxy may send the next request for another identity.
+    var lastWaiter: (waiter: ReportedWaiter, client: Int, owner: ConnectionOwner)?
     var parser = HTTPRequestParser(reportsHeaders: true)
     /// The request that waits for the check of its caller, and the stage of that check.
     var callerCheck = CallerCheck.idle

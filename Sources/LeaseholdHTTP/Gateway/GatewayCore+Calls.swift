@@ -20,6 +20,11 @@ extension GatewayCore {
             timeout: settings.requestTimeout)
 
         context.wallTime = driver.wallTime
+        if let last = connections[id.slot].lastWaiter.take(), last.client == connections[id.slot].client,
+            last.owner == connections[id.slot].owner
+        {
+            context.previousWaiter = last.waiter
+        }
         if case .kubernetes(.write) = request {
             context.lastRenewal = connections[id.slot].lastRenewal
             if isOfOneClient(http) { context.holderWrites = connections[id.slot].holderWrites }
@@ -148,6 +153,9 @@ extension GatewayCore {
         call.channel.close(&driver[client], now: now)
         if let writes = call.channel.context.holderWrites { connections[id.slot].holderWrites = writes }
         if let renewal = call.channel.context.lastRenewal { connections[id.slot].lastRenewal = renewal }
+        if let waiter = call.channel.context.reportedWaiter {
+            connections[id.slot].lastWaiter = (waiter, client, connections[id.slot].owner)
+        }
         if call.channel.isBlocking { blockingCount -= 1 }
         release(.streams, of: id)
         release(.lists, of: id)

@@ -2,7 +2,7 @@ internal import LeaseholdBase
 internal import LeaseholdWire
 
 /// The party whose shares a connection uses.
-enum ConnectionOwner {
+enum ConnectionOwner: Equatable {
     /// Any client of a port without TLS. That port cannot tell its callers apart, so they may use the whole of each
     /// resource.
     case anonymous

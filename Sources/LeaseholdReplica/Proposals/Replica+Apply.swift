@@ -91,6 +91,11 @@ extension Replica {
                 turn.applyOutput.encodeOutcome(into: &output.bytes)
                 if request.wantedRecordCount > 0, case .acquired(let claim, .holding) = turn.applyOutput.outcome {
                     appendRecord(heldBy: claim, at: 0, for: owner, after: start)
+                } else if case .acquired(let claim, .waiting) = turn.applyOutput.outcome {
+                    // A repeated acquire has another index than its claim, and extends nothing.
+                    if claim.rawValue == appliedIndex.rawValue {
+                        ResponseHeader.addCreatedClaim(at: frame, in: &output.bytes)
+                    }
                 } else if case .refused(.ended(.revoked, _)) = turn.applyOutput.outcome {
                     let revocation = machine.revocation(ofClaimIn: raft.log.payload(at: appliedIndex))
                     ResponseHeader.add(revocation: revocation, at: frame, in: &output.bytes)

@@ -104,6 +104,11 @@ package struct ResponseHeader: Hashable, Sendable {
         bytes.insert(.revocation, value: value, intoBlockAt: start + FrameHeader.byteCount + fieldsOffset)
     }
 
+    /// Adds to an unfinished response that the entry of its attempt has created its claim.
+    package static func addCreatedClaim(at start: Int, in bytes: inout [UInt8]) {
+        bytes.insert(.createdClaim, value: [], intoBlockAt: start + FrameHeader.byteCount + fieldsOffset)
+    }
+
     /// Appends the details to a response whose body is complete, if there are any, and finishes its frame.
     package static func finish(at start: Int, details: [UInt8]?, in bytes: inout [UInt8]) {
         if let details {
@@ -148,6 +153,12 @@ package struct ClientResponseView: ~Escapable {
         details = try reader.slice(detailBytes)
         header = ResponseHeader(correlation: correlation, logTime: logTime, kind: kind)
         self.frameBody = frameBody
+    }
+
+    /// Whether the node says that the entry of the answered attempt has created a waiting claim.
+    package func hasCreatedClaim() throws(ByteDecodingError) -> Bool {
+        var fields = ByteReader(frameBody.extracting(droppingFirst: ResponseHeader.fieldsOffset))
+        return try fields.optionalFields(joining: .createdClaim) != nil
     }
 
     /// Who has revoked the claim of a refused command. Nil if the node has not said it.

@@ -11,6 +11,8 @@ package enum OptionalField: UInt8 {
     case detailBytes = 2
     /// In the refusal of a command whose claim was revoked: the author and the reason, as an `EndNote`.
     case revocation = 3
+    /// In the outcome of an acquire that waits: the entry of this attempt has created the claim. It has no value.
+    case createdClaim = 4
 }
 
 extension ByteReader {

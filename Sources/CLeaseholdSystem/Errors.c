@@ -50,6 +50,11 @@ long leasehold_write(int32_t descriptor, const void *buffer, size_t count) {
     return checked(write(descriptor, buffer, count));
 }
 
+int32_t leasehold_wait_readable(int32_t descriptor) {
+    struct pollfd event = {.fd = descriptor, .events = POLLIN};
+    return (int32_t)checked(poll(&event, 1, -1));
+}
+
 int32_t leasehold_wait_writable(int32_t descriptor) {
     struct pollfd event = {.fd = descriptor, .events = POLLOUT};
     return (int32_t)checked(poll(&event, 1, -1));

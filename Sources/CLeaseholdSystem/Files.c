@@ -201,16 +201,22 @@ int32_t leasehold_is_at(int32_t descriptor, const char *path) {
 
 int32_t leasehold_lock(int32_t descriptor) { return (int32_t)checked(flock(descriptor, LOCK_EX | LOCK_NB)); }
 
+// s3fs reports 16 EiB, which would look like an error number. The limit of 4 EiB leaves room for callers to add sizes.
+static int64_t bytes_of_blocks(uint64_t count, uint64_t block_size) {
+    const uint64_t limit = UINT64_C(1) << 62;
+    return (int64_t)(block_size != 0 && count > limit / block_size ? limit : count * block_size);
+}
+
 int64_t leasehold_volume_bytes(const char *path) {
     struct statvfs status;
     if (statvfs(path, &status) < 0) return -errno;
-    return (int64_t)status.f_blocks * (int64_t)status.f_frsize;
+    return bytes_of_blocks(status.f_blocks, status.f_frsize);
 }
 
 int64_t leasehold_free_bytes(const char *path) {
     struct statvfs status;
     if (statvfs(path, &status) < 0) return -(int64_t)errno;
-    return (int64_t)status.f_bavail * (int64_t)status.f_frsize;
+    return bytes_of_blocks(status.f_bavail, status.f_frsize);
 }
 
 int64_t leasehold_free_inodes(const char *path) {

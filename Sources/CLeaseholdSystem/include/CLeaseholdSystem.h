@@ -37,6 +37,7 @@ void leasehold_error_text(int32_t number, char *buffer, size_t capacity);
 int32_t leasehold_close(int32_t descriptor);
 long leasehold_read(int32_t descriptor, void *buffer, size_t count);
 long leasehold_write(int32_t descriptor, const void *buffer, size_t count);
+int32_t leasehold_wait_readable(int32_t descriptor);
 int32_t leasehold_wait_writable(int32_t descriptor);
 int32_t leasehold_is_terminal(int32_t descriptor);
 // Raises the soft limit for open descriptors to the hard limit. Returns the limit in force.

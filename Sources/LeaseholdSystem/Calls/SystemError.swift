@@ -27,7 +27,7 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
 package enum SystemCall: String, Hashable, Sendable {
     case bind, connect, epoll, eventfd, fcntl, fsync, getrandom, kill, list, lock, mkdir, open, pipe, prctl, read
     case rename, rmdir, signalfd, socketpair, spawn, stat, statvfs, thread, timer, timerfd, truncate, unlink, waitpid
-    case chmod, write
+    case chmod, close, write
 }
 
 package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConvertible {

@@ -21,10 +21,20 @@ package struct StandardStream: Sendable {
     /// Waits for input, and returns up to `count` bytes. Returns none at the end of the input.
     package func read(atMost count: Int) throws(SystemError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
-        let length = try syscall(.read) { unsafe leasehold_read(descriptor, &bytes, count) }
-        bytes.removeLast(count - length)
-        return bytes
+        while true {
+            switch try nonblockingSyscall(.read, { unsafe leasehold_read(descriptor, &bytes, count) }) {
+            case .transferred(let length):
+                bytes.removeLast(count - length)
+                return bytes
+            case .endOfStream: return []
+            // Another process has made the shared pipe or terminal nonblocking.
+            case .wouldBlock: _ = try syscall(.read) { leasehold_wait_readable(descriptor) }
+            }
+        }
     }
+
+    /// Closes the stream, which must not be used afterwards. See ``FileDescriptor/close()``.
+    package func close() throws(SystemError) { try FileDescriptor(owning: descriptor).close() }
 
     /// Sets the mode 600 if the stream is a regular file that all users can read.
     package func makePrivate() throws(SystemError) {

@@ -121,6 +121,9 @@ package struct File: ~Copyable, Sendable {
     /// Like ``synchronizeData()``, with all metadata.
     package func synchronize() throws(SystemError) { _ = try syscall(.fsync) { leasehold_sync(number) } }
 
+    /// Closes the file, and reports an error that destroying the value would ignore. See ``FileDescriptor/close()``.
+    package consuming func close() throws(SystemError) { try descriptor.close() }
+
     package func truncate(to size: Int) throws(SystemError) {
         _ = try syscall(.truncate) { leasehold_truncate(number, Int64(size)) }
     }

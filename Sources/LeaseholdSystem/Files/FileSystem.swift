@@ -113,12 +113,12 @@ package enum FileSystem {
         do { try file.write(unsafe bytes.span.bytes, at: 0) } catch { throw error.at(path) }
     }
 
-    /// Returns the size of the file system at a path, in bytes.
+    /// Returns the size of the file system at a path, in bytes, and at most 4 EiB.
     package static func size(ofVolumeAt path: String) throws(SystemError) -> Int {
         Int(try syscall(.statvfs, at: path) { unsafe leasehold_volume_bytes(path) })
     }
 
-    /// Returns the available space of the file system at a path, in bytes.
+    /// Returns the available space of the file system at a path, in bytes, and at most 4 EiB.
     package static func freeBytes(at path: String) throws(SystemError) -> Int {
         Int(try syscall(.statvfs, at: path) { unsafe leasehold_free_bytes(path) })
     }

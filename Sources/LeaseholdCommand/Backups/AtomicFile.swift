@@ -9,9 +9,9 @@ internal import LeaseholdSystem
 package struct AtomicFile: ~Copyable {
     /// The final path.
     package let path: String
-    /// The path until ``commit()``.
-    let temporaryPath: String
-    private let file: File
+    private let temporaryPath: String
+    /// Nil once ``commit(verifying:)`` has closed it.
+    private var file: File?
     private var isCommitted = false
 
     /// Creates an empty temporary file.
@@ -33,23 +33,31 @@ package struct AtomicFile: ~Copyable {
 
     /// Writes bytes at an offset.
     package func write(_ bytes: RawSpan, at offset: Int) throws(CommandError) {
-        try convertingErrors { () throws(SystemError) in try file.write(bytes, at: offset) }
+        try withOpenFile { (file) throws(SystemError) in try file.write(bytes, at: offset) }
     }
 
     /// Makes the content durable.
     func synchronize() throws(CommandError) {
-        try convertingErrors { () throws(SystemError) in try file.synchronize() }
+        try withOpenFile { (file) throws(SystemError) in try file.synchronize() }
     }
 
     /// Deletes the content.
     package func truncate() throws(CommandError) {
-        try convertingErrors { () throws(SystemError) in try file.truncate(to: 0) }
+        try withOpenFile { (file) throws(SystemError) in try file.truncate(to: 0) }
     }
 
-    /// Synchronizes the file and moves it to its final path, which must not exist.
-    package mutating func commit() throws(CommandError) {
+    /// Synchronizes and closes the file, and moves it to its final path, which must not exist.
+    ///
+    /// A mounted bucket may upload the file only when it is closed. Until then, the file cannot be read back, and no
+    /// call reports that the upload will fail.
+    /// - Parameter verify: Gets the temporary path of the closed file. If it throws, the file is deleted.
+    package mutating func commit(
+        verifying verify: (String) throws(CommandError) -> Void = { _ in }
+    ) throws(CommandError) {
+        try synchronize()
+        do throws(SystemError) { try file.take()?.close() } catch { throw notWritten(error) }
+        try verify(temporaryPath)
         try convertingErrors { () throws(SystemError) in
-            try file.synchronize()
             try FileSystem.renameWithoutReplacing(temporaryPath, to: path)
         }
         isCommitted = true
@@ -58,9 +66,18 @@ package struct AtomicFile: ~Copyable {
         }
     }
 
-    private func convertingErrors(_ body: () throws(SystemError) -> Void) throws(CommandError) {
-        do throws(SystemError) { try body() } catch {
-            throw CommandError(.ioError, "\(path) was not written: \(error)")
+    private func withOpenFile(_ body: (borrowing File) throws(SystemError) -> Void) throws(CommandError) {
+        switch file {
+        case .some(let open): do throws(SystemError) { try body(open) } catch { throw notWritten(error) }
+        case .none: preconditionFailure("the file is used after its commit")
         }
+    }
+
+    private func convertingErrors(_ body: () throws(SystemError) -> Void) throws(CommandError) {
+        do throws(SystemError) { try body() } catch { throw notWritten(error) }
+    }
+
+    private func notWritten(_ error: SystemError) -> CommandError {
+        CommandError(.ioError, "\(path) was not written: \(error)")
     }
 }

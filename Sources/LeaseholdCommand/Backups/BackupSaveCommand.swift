@@ -79,6 +79,7 @@ package struct StoppedNodeBackup {
             id = try BackupFile.encode(found.backup) { (bytes, _) throws(CommandError) in
                 try StandardStream.output.writeBackup(bytes)
             }
+            try StandardStream.output.finishBackup()
         } else {
             let signals = try TerminationSignals()
             id = try BackupFile.write(found.backup, to: path) { () throws(CommandError) in try signals.check() }

@@ -108,11 +108,18 @@ package struct BackupStream: BackupDestination {
 extension StandardStream {
     /// Writes a part of a backup.
     func writeBackup(_ bytes: [UInt8]) throws(CommandError) {
-        do throws(SystemError) { try writeAll(bytes) } catch {
-            let reason = error.code == .brokenPipe ? "its reader has closed the pipe" : "\(error.code)"
-            throw CommandError(
-                .ioError,
-                "the backup cannot be written to standard output: \(reason); discard the output, which is incomplete")
-        }
+        do throws(SystemError) { try writeAll(bytes) } catch { throw Self.backupError(error) }
+    }
+
+    /// Closes the stream after a backup. A file on a mounted bucket reports a failed upload only then.
+    func finishBackup() throws(CommandError) {
+        do throws(SystemError) { try close() } catch { throw Self.backupError(error) }
+    }
+
+    private static func backupError(_ error: SystemError) -> CommandError {
+        let reason = error.code == .brokenPipe ? "its reader has closed the pipe" : "\(error.code)"
+        return CommandError(
+            .ioError,
+            "the backup cannot be written to standard output: \(reason); discard the output, which is incomplete")
     }
 }

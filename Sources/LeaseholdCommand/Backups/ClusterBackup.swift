@@ -29,6 +29,7 @@ struct ClusterBackup {
         var session = try ClientSession(arguments)
         var stream = BackupStream()
         try session.pull(plan, into: &stream, until: nil)
+        try StandardStream.output.finishBackup()
         try stream.report(to: output)
     }
 

@@ -89,10 +89,11 @@ enum BackupProcess {
             guard let backup = try recover(words[1]) else { return Result.nothingToSave.rawValue }
             // The state is released before the check loads it again.
             let id = try write(consume backup, to: file)
-            guard try BackupFile.read(file.temporaryPath).id == id else {
-                throw CommandError(.corrupt, "\(file.temporaryPath) differs from what was written")
+            try file.commit { (path) throws(CommandError) in
+                guard try BackupFile.read(path).id == id else {
+                    throw CommandError(.corrupt, "\(path) differs from what was written")
+                }
             }
-            try file.commit()
             return Result.saved.rawValue
         } catch {
             logFailure(error)

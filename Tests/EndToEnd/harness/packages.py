@@ -62,6 +62,8 @@ KUBERNETES = [f"kubernetes-{part}=1.34.3" for part in ("server", "node", "client
 KUBERNETES += ["kubernetes-helm=4.2.0", "etcd=3.4.16", "coredns=1.8.4"]
 #: Compilers and linters for the libraries in Go and TypeScript, from conda-forge.
 LANGUAGES = ["go-nocgo=1.26", "nodejs=20", "typescript=5.9.3", "biome=2.4.8"]
+#: From conda-forge, because Debian's version cannot serve S3.
+RCLONE = ["rclone=1.73.3"]
 #: Schedulers for Go and their dependency: each module, and the package of Debian that has its source.
 GO_SCHEDULERS = {
     "github.com/robfig/cron/v3": "golang-github-robfig-cron-dev",
@@ -124,6 +126,12 @@ def consul_program():
     assert shutil.which("micromamba"), "the program consul is missing: add it to PATH, or install micromamba"
     _install_from_conda_forge(folder, ["consul=1.7.3"])
     return str(folder / "bin/consul")
+
+
+def rclone_program():
+    """Returns the path of `rclone`. It downloads nothing."""
+    assert _is_installed("rclone", RCLONE), "rclone is missing: run Tests/EndToEnd/install --nightly"
+    return str(BUILD / "rclone/bin/rclone")
 
 
 def node_modules(package):
@@ -236,5 +244,6 @@ if __name__ == "__main__":
     install_node_types()
     if "--nightly" in sys.argv:
         install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")
+        install_programs("rclone", RCLONE, "rclone")
         install_go_schedulers()
         install_cron()

@@ -1,4 +1,6 @@
-"""Backups on a file system without hard links and without RENAME_NOREPLACE."""
+"""Backups on a file system without hard links and without RENAME_NOREPLACE, which reports 16 EiB and uploads at close."""
+
+import subprocess
 
 import pytest
 
@@ -34,6 +36,18 @@ def test_file_that_appears_during_the_download_is_not_replaced(cluster, bucket, 
     status, _, error = line.run("backup", "save", f"{tmp_path}/backup")
     assert status == 74 and "File exists" in error, error
     assert [(file.name, file.read_bytes()) for file in tmp_path.iterdir()] == [("backup", b"")]
+
+
+@pytest.mark.parametrize("source", ["cluster", "directory"])
+def test_upload_that_fails_at_close_fails_the_command(cluster, bucket, tmp_path, source):
+    line = CommandLine(cluster.binary, cluster.endpoints, FAILS_AT_CLOSE="1", **bucket)
+    flags = ["--data", cluster.nodes[1].data, "--force"] if source == "directory" else []
+    assert "close" in line.failure(74, "io_error", "backup", "save", f"{tmp_path}/backup", *flags)["message"]
+    assert list(tmp_path.iterdir()) == []
+    with open(tmp_path / "redirected", "wb") as output:
+        words = [line.binary, "backup", "save", "-", *flags]
+        result = subprocess.run(words, env=line.environment, stdout=output, stderr=subprocess.PIPE, timeout=30, check=False)
+    assert result.returncode == 74 and b"Saved" not in result.stderr, result
 
 
 def test_scheduled_backup_is_saved(stage, bucket, monkeypatch):

@@ -28,21 +28,22 @@ final class ConfiguredFlagsTests: XCTestCase {
 
     func testVariableNamesTheFileUnlessTheFlagDoes() throws {
         XCTAssertEqual(
-            try configured("data = d", environment: ["LEASEHOLD_SERVE_CONFIG": "f"], line: []).words, ["--data=d"])
-        XCTAssertEqual(try configured("data = d", environment: ["LEASEHOLD_SERVE_CONFIG": "other"]).words, ["--data=d"])
-        assertEmpty(try configured("data = d", line: []).words)
+            try configured("data = /d", environment: ["LEASEHOLD_SERVE_CONFIG": "f"], line: []).words, ["--data=/d"])
+        XCTAssertEqual(
+            try configured("data = /d", environment: ["LEASEHOLD_SERVE_CONFIG": "other"]).words, ["--data=/d"])
+        assertEmpty(try configured("data = /d", line: []).words)
     }
 
     func testEmptyValuesCountAsMissing() throws {
         let found = try configured(
-            "cluster =\ndata = \"\"\ndata = d",
+            "cluster =\ndata = \"\"\ndata = /d",
             environment: ["LEASEHOLD_SERVE_DATA": "", "LEASEHOLD_SERVE_INSECURE": ""])
-        XCTAssertEqual(found.words, ["--data=d"])
+        XCTAssertEqual(found.words, ["--data=/d"])
     }
 
     func testFileMayHaveCommentsBlanksQuotesAndWindowsLineEnds() throws {
-        let found = try configured("\u{FEFF}# data = no\r\n\r\n\tdata\t=  \"my data#1\" \r\ncluster=1=a:1/a:2\r\n")
-        XCTAssertEqual(found.words, ["--data=my data#1", "--cluster=1=a:1/a:2"])
+        let found = try configured("\u{FEFF}# data = no\r\n\r\n\tdata\t=  \"./my data#1\" \r\ncluster=1=a:1/a:2\r\n")
+        XCTAssertEqual(found.words, ["--data=./my data#1", "--cluster=1=a:1/a:2"])
     }
 
     func testVariableCanTurnOffABooleanOfTheFile() throws {
@@ -68,6 +69,11 @@ final class ConfiguredFlagsTests: XCTestCase {
             ("data = a\ndata = b", "f, line 2: data is already set in f, line 1"),
             ("data = /srv # a note", "f, line 1: a comment needs a line of its own"),
             ("data = # a note", "f, line 1: a comment needs a line of its own"),
+            ("data = /srv ; a note", "f, line 1: a comment needs a line of its own"),
+            ("cluster = a\t; a note", "f, line 1: a comment needs a line of its own"),
+            ("data = {{ data_dir }}", "f, line 1: data takes a local path that begins with /, ./ or ../"),
+            ("data = .hidden", "f, line 1: data takes a local path that begins with /, ./ or ../"),
+            ("data = ./s3://bucket", "f, line 1: <./s3://bucket> is a URL"),
             ("insecure = no", "f, line 1: insecure takes true or false, not 'no'"),
         ]
         forEachCase(cases) { file, message in
@@ -102,13 +108,13 @@ final class ConfiguredFlagsTests: XCTestCase {
     }
 
     func testPathMayContainSuchCharactersInside() {
-        forEachCase(["./~a", "/srv/ana's data", "/srv/a$b"]) { path in
+        forEachCase(["./~a", "/srv/ana's data", "/srv/a$b", "../a;b", "./nas:/a"]) { path in
             XCTAssertEqual(try configured("data = \(path)").words, ["--data=\(path)"])
         }
     }
 
     func testUsageErrorSaysWhereItsFlagsWereSet() throws {
-        let found = try configured("data = d\ncluster = c", environment: ["LEASEHOLD_SERVE_LISTEN_PEER": "p"])
+        let found = try configured("data = /d\ncluster = c", environment: ["LEASEHOLD_SERVE_LISTEN_PEER": "p"])
         let error = found.addingOrigins(to: CommandError(.usage, "--cluster and --listen-peer: see --data-file"))
         XCTAssertEqual(
             error.message,

@@ -46,7 +46,13 @@ package struct ConfiguredFlags: Sendable {
         for setting in settings where setting.value.unicodeScalars.contains("\u{FFFD}") {
             throw CommandError(.usage, "\(setting.origin): '\(setting.value)' is not valid UTF-8")
         }
-        for setting in settings { try TypedValue.check(setting.value, of: setting.flag, origin: setting.origin) }
+        for setting in settings {
+            try TypedValue.checkSetting(setting.value, of: setting.flag, origin: setting.origin)
+        }
+        for setting in settings where setting.flag.name == Flag.output.name {
+            guard OutputFormat(rawValue: setting.value) == nil else { continue }
+            throw CommandError(.usage, "\(setting.origin): output takes table, json or jsonl, not '\(setting.value)'")
+        }
         for setting in settings where setting.flag.placeholder == nil && !["true", "false"].contains(setting.value) {
             throw CommandError(
                 .usage, "\(setting.origin): \(setting.flag.name) takes true or false, not '\(setting.value)'")
@@ -94,6 +100,13 @@ package struct ConfiguredFlags: Sendable {
             guard !value.contains(" #"), !value.contains("\t#"), !value.hasPrefix("#") else {
                 throw CommandError(.usage, "\(origin): a comment needs a line of its own")
             }
+            // Version 0.2.0 took such a comment as part of the value.
+            guard !value.contains(" ;"), !value.contains("\t;"), !value.hasPrefix(";") else {
+                throw CommandError(
+                    .usage,
+                    "\(origin): a comment needs a line of its own, which begins with #"
+                        + TypedValue.adviceToMove(from: value, of: flag))
+            }
             settings.append(Setting(flag: flag, value: value, origin: origin))
         }
         return settings
@@ -118,7 +131,7 @@ extension ConfiguredFlags {
         // Only a node watches its file.
         let frequency: FileSystem.ReadFrequency = command.name == Subcommand.serve.name ? .repeatedly : .once
         try self.init(
-            readsNode ? Subcommand.serve.flags : command.flags, given: given,
+            (readsNode ? Subcommand.serve : command).configurableFlags, given: given,
             environment: { command.isServerSide ? CurrentProcess.environment($0) : nil },
             readFile: { (path) throws(CommandError) in try Self.text(at: path, frequency) })
         guard readsNode else { return }
@@ -164,6 +177,9 @@ extension ConfiguredFlags {
 }
 
 extension Subcommand {
+    /// The flags that the file and the variables of a server can set. They include the format of its log.
+    var configurableFlags: [Flag] { flags + [.output] }
+
     /// Whether the command runs or prepares a server. Then only the variables of servers apply, otherwise only those of
     /// clients.
     var isServerSide: Bool { [Self.serve, .gateway, .dev, .backupRestore].contains { $0.name == name } }

@@ -21,9 +21,11 @@ package struct Dispatcher: Sendable {
     /// - Returns: The exit status. A command that a signal has ended does not return.
     package func run(_ line: [String], raw: [[UInt8]] = []) -> Int32 {
         // Errors in the command line itself are already reported in this format.
-        let output = Output(format: Self.formatOfErrors(line))
+        let output = Output(format: Self.formatOfErrors(line) ?? .table)
         // If the line cannot be parsed, its first plain word is probably the command.
         var name = line.first { !$0.hasPrefix("-") && OutputFormat(rawValue: $0) == nil }
+        // The configuration file of a server can change this once it has been read.
+        var logFormat = Self.formatOfErrors(line) ?? Self.logFormatOfEnvironment ?? .table
         do throws(CommandError) {
             switch try parse(line, raw: raw) {
             case .show(let text):
@@ -31,7 +33,7 @@ package struct Dispatcher: Sendable {
                 return 0
             case .run(let command, let given):
                 name = command.name
-                if Self.isServer(name) { EventLogWriter.writesJSON = given.output.format != .table }
+                if Self.isServer(name) { EventLogWriter.writesJSON = logFormat != .table }
                 try command.refuseMistypedPaths(given: given)
                 try command.refuseMistypedVariables(given: given)
                 if command.isServerSide { Self.dropClientVariables() }
@@ -39,13 +41,15 @@ package struct Dispatcher: Sendable {
                 defer { EventLogWriter.flush() }
                 let configured = try ConfiguredFlags(of: command, given: given)
                 let arguments = try arguments(of: line, adding: configured.words) ?? given
+                logFormat = arguments.output.format
+                if Self.isServer(name) { EventLogWriter.writesJSON = logFormat != .table }
                 do throws(CommandError) {
                     try Self.useCertificates(of: command, arguments)
                     return try Self.perform(command, arguments)
                 } catch { throw configured.addingOrigins(to: error) }
             }
         } catch {
-            if Self.isServer(name), output.format != .table { Self.logAsJSON(error) } else { output.write(error) }
+            if Self.isServer(name), logFormat != .table { Self.logAsJSON(error) } else { output.write(error) }
             if let signal = error.signal { CurrentProcess.end(bySignal: signal) }
             return error.exitStatus
         }
@@ -138,7 +142,12 @@ package struct Dispatcher: Sendable {
         do throws(TLSError) { _ = try CredentialFile.ofEnvironment() } catch { throw CommandError(error) }
     }
 
-    private static func formatOfErrors(_ line: [String]) -> OutputFormat {
+    private static var logFormatOfEnvironment: OutputFormat? {
+        CurrentProcess.environment(Flag.output.variable).flatMap(OutputFormat.init)
+    }
+
+    /// Nil if the command line names no format.
+    private static func formatOfErrors(_ line: [String]) -> OutputFormat? {
         for (index, word) in line.enumerated() {
             if word == "--" { break }
             for prefix in ["-o=", "--output="] {
@@ -148,6 +157,6 @@ package struct Dispatcher: Sendable {
                 return OutputFormat(rawValue: line[index + 1]) ?? .table
             }
         }
-        return .table
+        return nil
     }
 }

@@ -3,12 +3,13 @@ package import CommandLineToolkit
 /// Flags that several commands have.
 extension Flag {
     /// Flags of every command.
-    package static let common: [Flag] = [
-        .value(
-            "output", "FORMAT", "table, json or jsonl, also -o (default table)",
-            choices: OutputFormat.allCases.map(\.rawValue)),
-        .help,
-    ]
+    package static let common: [Flag] = [.output, .help]
+
+    /// The format of results and errors, and of a server's log.
+    package static let output = Flag.value(
+        "output", "FORMAT", "table, json or jsonl, also -o (default table)",
+        choices: OutputFormat.allCases.map(\.rawValue)
+    ).confused(with: "json", advice: "use -o json")
 
     /// The claim that a command applies to.
     static let claim = Flag.value("claim", "CLAIM", "the claim ID that acquire printed, such as c173")

@@ -14,7 +14,8 @@ extension Subcommand {
 
     private func refuseUnknownServerVariables() throws(CommandError) {
         let prefix = "LEASEHOLD_SERVE_"
-        let variables = (Self.serve.flags + Self.gateway.flags).map(\.variable) + [Self.serverOpenSSLVariable]
+        let variables =
+            (Self.serve.configurableFlags + Self.gateway.flags).map(\.variable) + [Self.serverOpenSSLVariable]
         let known = variables.compactMap { $0.removingPrefix(prefix) }
         for word in Self.presentVariables(after: prefix) where !known.contains(word) {
             let variable = prefix + word

@@ -28,15 +28,36 @@ enum TypedValue {
         guard !CredentialFile.containsSecret(value) else {
             throw CommandError(.usage, "\(origin): \(CredentialFile.secretAsPathReason)")
         }
-        var message = "\(origin): <\(value)> \(mistake)"
-        if let flag, let content = storedContent(of: flag) {
-            let place = value.hasPrefix("/") ? "" : " below its working directory"
-            message +=
-                ". A node that has run with this value has stored its \(content) under exactly that name\(place)"
-            if place != "" { message += ", such as <\(CurrentProcess.workingDirectory)/\(value)>" }
-            message += ": move the \(content) before you start it again"
+        throw CommandError(.usage, "\(origin): <\(value)> \(mistake)" + adviceToMove(from: value, of: flag))
+    }
+
+    /// Checks a value from the configuration file or from a variable.
+    ///
+    /// A node creates what is missing at the paths where it stores something. So a keyword, a remote location or a
+    /// placeholder would become a local name without an error, and no list of such mistakes is complete.
+    static func checkSetting(_ value: String, of flag: Flag, origin: String) throws(CommandError) {
+        try check(value, of: flag, origin: origin)
+        guard storedContent(of: flag) != nil, !["/", "./", "../"].contains(where: { value.hasPrefix($0) }) else {
+            return
         }
-        throw CommandError(.usage, message)
+        guard !CredentialFile.containsSecret(value) else {
+            throw CommandError(.usage, "\(origin): \(CredentialFile.secretAsPathReason)")
+        }
+        throw CommandError(
+            .usage,
+            "\(origin): \(flag.name) takes a local path that begins with /, ./ or ../, not <\(value)>. If a node has "
+                + "run with this value, a leading ./ keeps the same place: <./\(value)>")
+    }
+
+    /// A sentence for the end of an error: correcting the value leaves behind what a node has stored. Empty if the flag
+    /// stores nothing.
+    static func adviceToMove(from value: String, of flag: Flag?) -> String {
+        guard let flag, let content = storedContent(of: flag) else { return "" }
+        let place =
+            value.hasPrefix("/")
+            ? "" : " below its working directory, such as <\(CurrentProcess.workingDirectory)/\(value)>"
+        return ". A node that has run with this value has stored its \(content) under exactly that name\(place): "
+            + "move the \(content) before you start it again"
     }
 
     private static func mistake(in value: String, of flag: Flag?) -> String? {
@@ -50,6 +71,7 @@ enum TypedValue {
         if hasVariable(path) {
             return "has a variable, which only a shell expands; write the full path"
         }
+        if path.contains("://") { return "is a URL, but only a local path works; to use a bucket, mount it first" }
         guard flag?.name == "audit" || flag?.name == "backup-dir" else { return nil }
         switch value.asciiLowercased {
         case "off", "false", "no", "none", "0":

@@ -67,7 +67,7 @@ extension Subcommand {
         var reservation: Listener?
         if port == 0 { reservation = try plan.reserveFreePorts() }
         // The nodes must not inherit the settings of a real node.
-        for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
+        for flag in Subcommand.serve.configurableFlags { CurrentProcess.setEnvironment(flag.variable, "") }
         CurrentProcess.setEnvironment(Declaration.initializesAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         if let path = arguments.text("audit") { plan.auditPath = try DevClusterLayout.directory(path) }

@@ -38,7 +38,7 @@ struct ConfigurationReader: Sendable {
             return arguments
         }
         let configured = try ConfiguredFlags(
-            Subcommand.serve.flags, given: try parse(adding: []), environment: CurrentProcess.environment
+            Subcommand.serve.configurableFlags, given: try parse(adding: []), environment: CurrentProcess.environment
         ) { _ in text }
         do throws(CommandError) {
             var arguments = try parse(adding: configured.words)

@@ -53,9 +53,9 @@ extension Subcommand {
             Flags can also come from the file in --config, or from variables such as
             LEASEHOLD_SERVE_LISTEN_PEER for --listen-peer.
 
-            The node logs to standard error, as JSON lines with -o json. SIGTERM starts a
-            graceful shutdown, and SIGHUP reloads the certificates and reopens the audit
-            log.
+            The node logs to standard error, as JSON lines with -o json or the setting
+            output = json. SIGTERM starts a graceful shutdown, and SIGHUP reloads the
+            certificates and reopens the audit log.
             """,
         example: """
             leasehold serve --nodes 127.0.0.1:7801 --data /tmp/leasehold-one & sleep 1

@@ -41,6 +41,33 @@ def test_node_logs_json_from_its_start_to_its_stop(stage):
     assert node.wait(30) == 0
 
 
+@pytest.mark.parametrize("source", ["file", "variable"])
+@pytest.mark.parametrize("command", ["serve", "gateway"])
+def test_setting_turns_on_json(stage, command, source):
+    base, file = free_base(), pathlib.Path(stage.directory, "conf")
+    settings = {
+        "serve": f"nodes = 127.0.0.1:{base + 1}\ndata = {stage.directory}/data\n",
+        "gateway": f"endpoints = 127.0.0.1:{base + 1}\nlisten-http = 127.0.0.1:{base + 2}\n",
+    }
+    file.write_text(settings[command] + ("output = json\n" if source == "file" else ""))
+    line = CommandLine(stage.binary, "", LEASEHOLD_SERVE_OUTPUT="json" if source == "variable" else "")
+    await_event(start(line, command, "--config", str(file)), "serving")
+    words = (command, "--config", str(file), "--listen-http", "no address")
+    assert parse(line.run(*words)[2])["event"] == "fatal"
+    assert line.run(*words, "-o", "table")[2].startswith("leasehold: ")
+
+
+def test_variable_turns_on_json_before_the_file_is_read(binary):
+    line = CommandLine(binary, "", LEASEHOLD_SERVE_OUTPUT="json")
+    assert parse(line.run("serve", "--config", "/missing")[2])["event"] == "fatal"
+    assert line.run("list", "--unknown")[2].count("\n") == 1
+
+
+def test_unknown_format_names_its_variable(binary):
+    status, _, error = CommandLine(binary, "", LEASEHOLD_SERVE_OUTPUT="yaml").run("serve", "--check")
+    assert status == 64 and "LEASEHOLD_SERVE_OUTPUT: output takes" in error, error
+
+
 def test_process_of_a_scheduled_backup_logs_json(stage):
     path = pathlib.Path(stage.directory, "missing", "backup")
     status, _, error = CommandLine(stage.binary, "").run("scheduled-backup", stage.directory, os.fspath(path), "--output=json")

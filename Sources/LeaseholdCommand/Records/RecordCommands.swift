@@ -88,7 +88,8 @@ extension Subcommand {
         summary: "Write the record of a lease, for its next holder.",
         details: """
             TEXT is the new content, at most 16 KiB. If it may begin with a dash, put it
-            last, after --. To empty a record, give "" as TEXT.
+            last, after --. To empty a record, give "" as TEXT. To read standard input, use
+            --file -.
 
             While the lease is held, only its holder can write, with --claim. If the lease
             is free or has a capacity above 1, --if-version is required. Exits with 75 if
@@ -121,7 +122,13 @@ extension Subcommand {
 
     private static func content(_ arguments: Arguments) throws(CommandError) -> [UInt8] {
         switch (arguments.positionals.dropFirst().first, arguments.text("file")) {
-        case (let text?, nil): return Array(text.utf8)
+        case (let text?, nil):
+            // Other commands take a dash for standard input, and a checkpoint would be lost without an error.
+            guard text != "-" else {
+                throw CommandError(
+                    .usage, "TEXT is a dash, so nothing was written; to read standard input, use --file -")
+            }
+            return Array(text.utf8)
         case (nil, let path?):
             let content = try RecordFile.read(path, .once)
             // A pipe is also empty if its writer has failed.

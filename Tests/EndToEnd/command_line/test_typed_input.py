@@ -3,6 +3,7 @@
 import gzip
 import os
 import pathlib
+import select
 import shutil
 import subprocess
 
@@ -13,6 +14,7 @@ from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.gateway import API, Caller, start_http
 from harness.secure_cluster import SecureCluster
+from harness.timing import wait_for
 from harness.tls import create
 
 CHECK = ("serve", "--check", "--nodes", "127.0.0.1")
@@ -78,6 +80,28 @@ def test_empty_pipe_leaves_the_record_as_it_is(admin, form):
     assert admin.run("record", "get", name, "--raw")[:2] == (0, "")
 
 
+def test_dash_as_text_leaves_the_record_as_it_is(admin):
+    version = admin.value(None, "record", "put", "checkpoint", "4711", "--if-version", "0")["version"]
+    assert "--file -" in refusal(admin, "record", "put", "checkpoint", "-", "--if-version", version)
+    assert admin.run("record", "get", "checkpoint", "--raw")[1] == "4711"
+
+
+def test_nonblocking_pipe_is_read_to_its_end(admin):
+    reader, writer = os.pipe()
+    os.set_blocking(reader, False)
+    words = [admin.binary, "record", "put", "slow", "--if-version", "0", "--file", "-"]
+    process = processes.start(words, env=admin.environment, stdin=reader)
+    os.write(writer, b"47")
+    wait_for(lambda: not select.select([reader], [], [], 0)[0], 30, "the first read")
+    with pytest.raises(subprocess.TimeoutExpired):
+        process.wait(0.2)
+    os.write(writer, b"12")
+    os.close(writer)
+    os.close(reader)
+    assert process.wait(30) == 0
+    assert admin.run("record", "get", "slow", "--raw")[1] == "4712"
+
+
 @pytest.mark.parametrize("form", PIPES)
 def test_backup_is_read_from_a_pipe(stage, admin, form):
     admin.value(None, "backup", "save", f"{stage.directory}/saved")
@@ -104,6 +128,8 @@ def test_secret_in_place_of_a_path_is_not_repeated(admin, form):
         ("audit", "true", "to turn this on"),
         ("audit", "-", "not as standard output"),
         ("backup-dir", "no", "to turn this off"),
+        ("backup-dir", "s3://bucket/x", "is a URL"),
+        ("tls", "/x/https://a", "is a URL"),
         ("listen-client", "unix:~/s", "tilde"),
         ("data", "/x/$USER/y", "variable"),
         ("data", "/x/a-${user}", "variable"),
@@ -115,6 +141,23 @@ def test_value_that_is_not_meant_as_a_path_is_refused(stage, name, value, cause)
     file.write_text(f"{name} = {value}")
     assert cause in refusal(line, *CHECK, f"--{name}={value}")
     assert cause in refusal(line, *CHECK, "--config", str(file))
+
+
+@pytest.mark.parametrize(("name", "value"), [("backup-dir", "nas:/export"), ("audit", "stdout"), ("data", "%S/leasehold")])
+def test_setting_with_a_relative_path_needs_its_dot(stage, name, value):
+    file, variable = pathlib.Path(stage.directory, "conf"), "LEASEHOLD_SERVE_" + name.upper().replace("-", "_")
+    file.write_text(f"{name} = {value}")
+    advice = f"a leading ./ keeps the same place: <./{value}>"
+    assert advice in refusal(CommandLine(stage.binary, ""), *CHECK, "--config", str(file))
+    assert advice in refusal(CommandLine(stage.binary, "", **{variable: value}), *CHECK)
+    result = shell(CommandLine(stage.binary, "", **{variable: f"./{value}"}), f"leasehold {' '.join(CHECK)}", stage.directory)
+    assert result.returncode == 0, result
+
+
+def test_backup_is_not_saved_to_a_url(stage, admin):
+    os.makedirs(f"{stage.directory}/s3:/bucket")
+    result = shell(admin, "leasehold backup save s3://bucket/x", stage.directory)
+    assert result.returncode == 64 and "is a URL" in result.stderr, result
 
 
 def test_path_may_resemble_a_mistake(stage):

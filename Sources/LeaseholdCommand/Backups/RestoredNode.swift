@@ -4,6 +4,7 @@ internal import LeaseStateMachine
 package import LeaseholdBase
 package import LeaseholdJournal
 package import LeaseholdReplica
+internal import LeaseholdReports
 internal import LeaseholdServer
 internal import LeaseholdSystem
 
@@ -167,6 +168,7 @@ package struct RestoredNode {
             ("proposed_quarantine_ms", .number(proposal.duration.milliseconds)),
             ("rules", .array(plan.rights.jsonRules)), ("blocked", .array(plan.rights.blocked.map { .string($0) })),
             ("credentials", .array(credentials.map { .decimalString($0.id.rawValue) })),
+            ("pauses", plan.pauses.json),
         ]
     }
 
@@ -191,6 +193,13 @@ package struct RestoredNode {
             + "leasehold rule and leasehold credential.\n"
     }
 
+    /// A pause that was ended after the backup would otherwise stop work unnoticed when the quarantine is over.
+    private var pausesText: String {
+        guard !plan.pauses.isEmpty else { return "" }
+        return "\nThese pauses of the backup apply again. End those that are over with leasehold resume:"
+            + plan.pauses.notice
+    }
+
     /// The text form, with the next steps.
     package var table: String {
         let quarantine =
@@ -209,7 +218,7 @@ package struct RestoredNode {
             proposal.duration < plan.quarantine
             ? "\n\(proposal.advice)\n" : proposal.longestHold > plan.quarantine ? "\n\(proposal.warning)\n" : ""
         let fields = fieldTable((rows + oldDataRows).map { (key: $0.0, value: $0.1) })
-        return fields + advice + dateWarning + rightsText + nextSteps
+        return fields + advice + dateWarning + rightsText + pausesText + nextSteps
     }
 
     private var oldDataRows: [(String, String)] {

@@ -21,9 +21,10 @@ extension Subcommand {
         let isStale = arguments.has("stale")
         var session = try ClientSession(arguments)
         var listing = LeaseListWriter(format: arguments.output.format)
+        let prefix = arguments.positionals.first ?? ""
         var after = ""
         while true {
-            let answer = try session.list(arguments.positionals.first ?? "", after: after, stale: isStale)
+            let answer = try session.list(prefix, after: after, stale: isStale)
             for lease in answer.page.leases {
                 listing.append(LeaseReport(lease, answer.metadata, stale: isStale, pauses: answer.pauses))
             }
@@ -31,6 +32,7 @@ extension Subcommand {
             guard answer.page.hasMore, let last = answer.page.leases.last else { break }
             after = last.name
         }
+        if listing.count == 0 { arguments.output.warnIfPattern(prefix: prefix) }
         try arguments.output.write(listing.text)
         return 0
     }
@@ -58,7 +60,7 @@ package struct LeaseListWriter: Sendable {
     private let format: OutputFormat
     private var lines: [UInt8] = []
     private var table = Table(LeaseReport.listColumns)
-    private var count = 0
+    private(set) var count = 0
     /// The pauses that follow the table.
     var pauses: [Pause] = []
 

@@ -73,7 +73,11 @@ package struct Output: Sendable {
     /// A name can contain an asterisk, but the user probably means a wildcard.
     func warnIfPattern(prefix: String) {
         guard prefix.utf8.contains(UInt8(ascii: "*")) else { return }
-        warn("a prefix is not a pattern: '\(prefix)' matches only names that contain the * itself")
+        warn(Self.explainPattern(prefix))
+    }
+
+    static func explainPattern(_ prefix: String) -> String {
+        "a prefix is not a pattern: '\(prefix)' matches only names that contain the * itself"
     }
 
     /// Writes an error to standard error: a line for people and, unless the format is `table`, one of JSON.

@@ -30,13 +30,13 @@ extension Subcommand {
         guard case .assignment(let response) = answer, let report = GroupReport(name: name, response) else {
             throw ClientSession.unexpectedAnswerError(answer)
         }
+        // A pause explains why workers or owners are missing. The group is also worth showing if that read fails.
+        let pauses = (try? session.pauses(overlapping: name + "/")) ?? []
         guard !report.group.partitions.isEmpty else {
-            throw CommandError(.notFound, "\(name) has no workers; start one with leasehold run --partitions")
+            let advice = pauses.isEmpty ? ["start one with leasehold run --partitions"] : pauses.map(\.summary)
+            throw CommandError(.notFound, "\(name) has no workers; \(advice.joined(separator: "; "))")
         }
-        // A pause explains why partitions have no owner. The group is also worth showing if that read fails.
-        try arguments.output.write(report.json) {
-            report.table + ((try? session.pauses(overlapping: name + "/")) ?? []).notice
-        }
+        try arguments.output.write(report.json) { report.table + pauses.notice }
         return 0
     }
 }

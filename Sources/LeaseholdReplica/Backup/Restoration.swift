@@ -25,6 +25,8 @@ package struct Restoration: Sendable {
     package var rights: ClusterRights { machine.value.rights }
     /// The credentials that are valid in the new cluster.
     package var credentials: CredentialStore { machine.value.credentials }
+    /// The pauses that are in force in the new cluster.
+    package var pauses: [Pause] { machine.value.pauses(overlapping: RawSpan()) }
 
     /// The index of the new cluster's first entry. It is higher than every index, and so every token, that was used
     /// before.

@@ -52,7 +52,7 @@ extension ErrorCode {
             """
             The change would leave no quorum, or the new rules would take leases from live holders. Start the missing \
             nodes, add rules for the holders, or use `--force`. A `revoke` by prefix or identity always needs \
-            `--force`
+            `--force`, and so does a `pause` that would end sooner than the existing one
             """
         case .held:
             """

@@ -5,11 +5,14 @@ import pathlib
 
 import pytest
 
+from harness import processes
 from harness.access import write_rules
 from harness.background import await_holder, await_tenure, await_waiters, start
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.examples import example
 from harness.first_session import Terminal
+from harness.ports import free_base
 from harness.secure_cluster import SecureCluster
 from harness.timing import boot_time, wait_for
 
@@ -228,8 +231,97 @@ def test_pause_needs_the_right_to_manage_its_whole_prefix(stage):
 
 def test_second_pause_names_the_one_that_it_replaces(line, prefix):
     pause(line, prefix)
-    status, _, warning = line.run("pause", prefix, "--for", "1h")
+    status, _, warning = line.run("pause", prefix, "--for", "1h", "--force")
     assert status == 0 and "replaces" in warning and "upgrade" in warning, warning
+
+
+def own_pause(line, prefix):
+    (found,) = line.value(None, "get", prefix)["pauses"]
+    return found
+
+
+@pytest.mark.parametrize("end", [(), ("--for", "1h")], ids=["unlimited", "timed"])
+def test_shorter_pause_needs_force(line, prefix, end):
+    pause(line, prefix, *end)
+    assert "upgrade" in line.failure(69, "force_required", "pause", prefix, "--for", "1m")["message"]
+    assert (own_pause(line, prefix)["remaining_ms"] or 3_600_000) > 60_000
+    line.table("pause", f"{prefix}inner/", "--for", "1m")
+    line.table("pause", prefix, "--for", "1m", "--force")
+    assert own_pause(line, prefix)["remaining_ms"] <= 60_000
+
+
+def test_longer_pause_keeps_the_note_unless_it_has_one(line, prefix):
+    pause(line, prefix, "--for", "1h")
+    for flags in (("--for", "1h"), ("--for", "2h"), ()):
+        line.table("pause", prefix, *flags)
+        assert own_pause(line, prefix)["note"] == "upgrade"
+    assert own_pause(line, prefix)["remaining_ms"] is None
+    line.table("pause", prefix, "--note", "")
+    assert own_pause(line, prefix)["note"] is None
+
+
+def test_pause_counts_what_it_covers(line, prefix):
+    assert line.run("run", f"{prefix}job", "--once-for", "Q4", "--", "true")[0] == 0
+    for _ in range(2):
+        line.table("acquire", f"{prefix}a", "--ttl", "1h", "--capacity", "2")
+    status, output, warning = line.run("pause", prefix)
+    assert (status, warning) == (0, "") and "2 holders and 1 job" in output
+    result = line.value(None, "pause", prefix)
+    assert (result["holder_count"], result["job_count"]) == (2, 1)
+
+
+def test_pause_warns_only_if_nothing_is_known_under_its_prefix(line, prefix):
+    line.table("record", "put", f"{prefix}a", "4711", "--if-version", "0")
+    status, _, warning = line.run("pause", f"/{prefix}", "--for", "1s")
+    assert status == 0 and "knows no lease, job or record" in warning
+    assert line.run("pause", prefix)[::2] == (0, "")
+
+
+def test_asterisk_is_refused_unless_a_name_has_it(line, prefix):
+    line.table("acquire", f"{prefix}a", "--ttl", "1h")
+    assert "not a pattern" in line.failure(64, "usage", "pause", f"{prefix}*")["message"]
+    line.failure(66, "not_found", "resume", f"{prefix}*")
+    assert "not a pattern" in line.run("list", f"{prefix}*")[2]
+    line.table("acquire", f"{prefix}*", "--ttl", "1h")
+    for command in ("list", "pause"):
+        assert line.run(command, f"{prefix}*")[::2] == (0, "")
+
+
+def test_job_with_further_locks_finishes_in_the_procedure_of_the_manual(stage, line):
+    *stop, resume = example("pause-after-work").splitlines()
+    go = pathlib.Path(stage.directory, "go")
+    work = f'until [ -e {go} ]; do sleep 0.1; done; "$0" run billing/accounts/7 -- true'
+    job = start(line, "run", "billing/jobs/invoices", "--once-for", "Q4", "--", "sh", "-c", work, line.binary)
+    await_holder(line, "billing/jobs/invoices")
+
+    def follow(script):
+        words = ["bash", "-ec", f'leasehold() {{ "$0" "$@"; }}\n{script}', line.binary]
+        return processes.start(words, env=line.environment)
+
+    operator = follow("\n".join(stop))
+    wait_for(lambda: prefixes(line.value(None, "get", "billing/jobs/invoices")), 30, "the first pause", interval=0.1)
+    assert operator.poll() is None
+    go.touch()
+    assert (job.wait(30), operator.wait(30)) == (0, 0)
+    line.failure(75, "paused", "acquire", "billing/accounts/7", keys=PAUSE)
+    assert follow(resume).wait(30) == 0
+    assert prefixes(line.value(None, "get", "billing/jobs/invoices")) == []
+
+
+def test_group_without_workers_shows_its_pause(line, prefix):
+    assert "start one" in line.failure(66, "not_found", "partitions", f"{prefix}orders")["message"]
+    pause(line, prefix)
+    message = line.failure(66, "not_found", "partitions", f"{prefix}orders")["message"]
+    assert f"{prefix} is paused" in message and "start one" not in message
+
+
+def test_restore_lists_the_pauses_that_it_brings_back(stage, line, prefix):
+    pause(line, prefix)
+    line.table("backup", "save", f"{stage.directory}/saved")
+    line.table("resume", prefix)
+    words = ("backup", "restore", f"{stage.directory}/saved", "--nodes", f"127.0.0.1:{free_base() + 1}", "--data")
+    assert f"{prefix} is paused until it is resumed" in line.table(*words, f"{stage.directory}/first")
+    assert prefix in prefixes(line.value(None, *words, f"{stage.directory}/second"))
 
 
 def test_reason_with_a_cut_character_does_not_fail_the_release(line, prefix):

@@ -166,7 +166,7 @@ final class BackupCommandTests: XCTestCase {
         assertHasSuffix(
             json,
             #""old_cluster": "00000000000000070000000000000008", "old_last": 3, "old_wall_time_ms": 1750000000000, "#
-                + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "credentials": []}"#)
+                + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "credentials": [], "pauses": []}"#)
         assertContains(restored.table, "quarantine   no leases for the first 24h\n")
 
         // A process that another test starts may have inherited the restore's lock for a moment.
@@ -204,7 +204,8 @@ final class BackupCommandTests: XCTestCase {
         assertContains(kept.table, list)
         assertContains(kept.table, "These credentials are valid in the new cluster:\n6 client/cron \"billing\"\n")
         let dropped = try restore("dropped", RestoredRights(dropsRules: true, dropsCredentials: true))
-        assertHasSuffix(text(dropped.jsonFields), #""rules": [], "blocked": ["client/eve"], "credentials": []}"#)
+        assertHasSuffix(
+            text(dropped.jsonFields), #""rules": [], "blocked": ["client/eve"], "credentials": [], "pauses": []}"#)
     }
 
     func testExistingFilesAndDirectoriesAreNotOverwritten() throws {

@@ -128,6 +128,7 @@ final class DispatcherTests: XCTestCase {
         assertAll(lines) { $0.count <= 80 }
         let entries = text.matches(of: #/\n  (\S+)/#).map { String($0.1) }
         XCTAssertTrue(entries.starts(with: ["dev", "run"]))
+        for word in ["history", "pause"] { XCTAssertTrue(entries.contains(word), word) }
         for word in entries { assertContains(try help(word, "--help"), word) }
     }
 

@@ -94,7 +94,8 @@ final class RequestFailureTests: XCTestCase {
         let keys =
             #", "name": "jobs/a", "holder": "h:1", "token": "18446744073709551615", "remaining_ms": 12000}"#
         assertHasSuffix(failure.json.text, keys)
-        assertContains(failure.message, "held by h:1 under token 18446744073709551615 for another 12s")
+        assertContains(
+            failure.message, "held by h:1 under token 18446744073709551615, and its current deadline is in 12s")
         XCTAssertEqual(failure.code.exitStatus, 75)
         assertContains(failure.message, "--wait")
     }

@@ -53,7 +53,7 @@ struct EventTests {
         #expect(request.duration == .microseconds(1_250))
         #expect(LeaseClient.Event.lost(Self.loss).metadata["reason"] == "expired")
         let held = LeaseholdError.refused(.held(by: "host:1", token: Self.token, remaining: .seconds(9)))
-        #expect(held.description.contains("held by host:1 under token 7 for another 9s unless"))
+        #expect(held.description.contains("held by host:1 under token 7, and its current deadline is in 9s"))
     }
 
 }

@@ -13,8 +13,9 @@ extension LeaseError {
         case .held(let held) where !held.waiter.isEmpty:
             "\(held.waiter) waits for \(held.name), which \(held.holder) holds, and later claims cannot overtake it"
         case .held(let held):
-            "\(held.name) is held by \(held.holder) under token \(held.token.rawValue) for another "
-                + "\(formatRemaining(held.remaining)) unless it is renewed"
+            // The error does not tell whether the holder is revoked, so the phrase promises no renewal.
+            "\(held.name) is held by \(held.holder) under token \(held.token.rawValue), and its current deadline is in "
+                + formatRemaining(held.remaining)
         case .nameInvalid: "a lease name needs 1 to \(Limits.nameBytes) bytes of UTF-8 without control characters"
         case .holderInvalid: "a holder label needs 1 to \(Limits.holderBytes) bytes of UTF-8 without control characters"
         case .valueTooLong:

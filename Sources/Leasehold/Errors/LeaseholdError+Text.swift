@@ -52,7 +52,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
                 .init(
                     name: "the lease", holder: holder, token: FencingToken(token.rawValue),
                     remaining: Nanoseconds(remaining)))
-            let reason = "\(error.reason), or is blocked that long by this holder's lock-delay"
+            let reason = "\(error.reason), or this holder's lock-delay blocks it for that long"
             return (error.errorCode, "\(reason); the argument wait: says how long to wait for it")
         case .ended(let reason): return (.lost, LeaseError.describeEnd("\(reason)"))
         case .argumentInvalid(let reason): return (.usage, reason)

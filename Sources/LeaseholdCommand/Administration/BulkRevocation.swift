@@ -22,12 +22,9 @@ struct BulkRevocation: ~Copyable {
     private var lockDelayCount = 0
     /// A lease with more holders or lock-delays than a list shows.
     private var uncheckedLease: String?
-    private var endedCount = 0
-    /// Those of them that had been revoked before.
-    private var repeatedCount = 0
+    private var tally: RevocationTally
     /// Claims that had ended by themselves.
     private var goneCount = 0
-    private var longestRemaining = Nanoseconds.zero
 
     /// The most commands in flight.
     private static var window: Int { 128 }
@@ -44,6 +41,7 @@ struct BulkRevocation: ~Copyable {
         self.mode = mode
         self.by = by
         self.note = note
+        tally = RevocationTally(mode: mode)
     }
 
     mutating func run() throws(CommandError) -> Int32 {
@@ -68,16 +66,18 @@ struct BulkRevocation: ~Copyable {
         }
         if arguments.output.format == .table { Runner.warn("ending \(printable(range))") }
         try endClaims()
-        if endedCount == repeatedCount {
-            arguments.output.warnOfNoChange("all claims had ended, or were revoked before")
+        if tally.count == tally.repeatedCount {
+            arguments.output.warnOfNoChange(tally.repetitionWarning ?? "all claims had ended")
+        } else if let warning = tally.repetitionWarning {
+            arguments.output.warn(warning)
         }
-        let endText = longestRemaining > .zero ? "in \(formatRemaining(longestRemaining)) at the latest" : "now"
         let result = JSON.object([
-            ("revoked", .number(endedCount)), ("already_ended", .number(goneCount)),
-            ("remaining_ms", .number(longestRemaining.milliseconds)),
+            ("revoked", .number(tally.count)), ("already_ended", .number(goneCount)),
+            ("remaining_ms", .number(tally.longestRemaining.milliseconds)),
         ])
-        let fields = [("revoked", "\(endedCount)"), ("already ended", "\(goneCount)"), ("ends", endText)]
-        try arguments.output.write(result, done: "\(endedCount) claims end \(endText)") { fieldTable(fields) }
+        let fields = [("revoked", "\(tally.count)"), ("already ended", "\(goneCount)"), ("ends", tally.endText)]
+        let table = fieldTable(fields) + tally.advice
+        try arguments.output.write(result, done: "\(tally.count) claims end \(tally.endText)") { table }
         if let uncheckedError { throw uncheckedError }
         return 0
     }
@@ -144,21 +144,19 @@ struct BulkRevocation: ~Copyable {
                 // An unknown outcome matters more than a refusal.
                 if let error = record(result), failure == nil || result == .unknown { failure = error }
             }
-            let (done, total) = (endedCount + goneCount, claims.count)
+            let (done, total) = (tally.count + goneCount, claims.count)
             line.update { "ended \(done) of \(total) holders" }
         }
         guard let failure else { return }
         throw CommandError(
-            failure.code, "\(endedCount) of \(claims.count) holders were revoked; for others, \(failure.message)",
-            details: [("revoked", .number(endedCount))])
+            failure.code, "\(tally.count) of \(claims.count) holders were revoked; for others, \(failure.message)",
+            details: [("revoked", .number(tally.count))])
     }
 
     private mutating func record(_ result: RequestResult) -> CommandError? {
         switch result {
         case .done(.outcome(.endForced(_, let status, let isRepeated))):
-            if isRepeated { repeatedCount += 1 }
-            endedCount += 1
-            longestRemaining = max(longestRemaining, status.remainingAfterForcedEnd)
+            tally.record(remaining: status.remainingAfterForcedEnd, isRepeated: isRepeated)
         case .done(.outcome(.refused(.ended))), .done(.outcome(.refused(.claimUnknown))): goneCount += 1
         case .done(let answer): return ClientSession.unexpectedAnswerError(answer)
         case .notDone(let reason): return CommandError(reason)

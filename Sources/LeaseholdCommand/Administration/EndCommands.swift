@@ -92,13 +92,12 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     let order = ForcedEnd(
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
     let (remaining, isRepeated) = try session.revoke(order)
-    if isRepeated {
-        arguments.output.warnOfNoChange("the claim was revoked before, and the first grace period applies")
-    }
+    var tally = RevocationTally(mode: end)
+    tally.record(remaining: remaining, isRepeated: isRepeated)
+    if let warning = tally.repetitionWarning { arguments.output.warnOfNoChange(warning) }
     let result = JSON.endForced(order.claim, remaining: remaining)
-    let endText = remaining > .zero ? "in \(formatRemaining(remaining)) at the latest" : "now"
-    try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(endText)") {
-        fieldTable([("name", name), ("claim", "\(claim)"), ("ends", endText)])
+    try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(tally.endText)") {
+        fieldTable([("name", name), ("claim", "\(claim)"), ("ends", tally.endText)]) + tally.advice
     }
     return 0
 }

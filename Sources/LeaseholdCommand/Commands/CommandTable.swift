@@ -42,7 +42,7 @@ extension Subcommand {
 
     /// The entries of the short help, which must fit on one screen.
     static let everyday: [(word: String, summary: String)] =
-        [Subcommand.dev, .run, .acquire, .renew, .release, .get, .list, .watch, .revoke, .status, .serve]
+        [Subcommand.dev, .run, .acquire, .release, .get, .list, .history, .revoke, .pause, .status, .serve]
         .map { (word: $0.name, summary: $0.summary) } + everydayGroups
 
     private static let everydayGroups: [(word: String, summary: String)] = [

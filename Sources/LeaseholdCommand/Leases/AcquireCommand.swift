@@ -99,7 +99,7 @@ extension ClientSession {
             }
             throw unknownAcquireError(wanted.name)
         }
-        guard case .acquired(let acquired) = answer else { throw Self.unexpectedAnswerError(answer) }
+        guard case .acquired(let acquired) = answer else { throw acquireError(answer) }
         switch acquired.status {
         case .holding(let token, _):
             let validFor = acquired.heldUntil - SystemClocks.monotonic

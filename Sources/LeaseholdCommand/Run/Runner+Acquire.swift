@@ -156,7 +156,7 @@ extension Runner {
             case .unknown: throw CommandError.lostBeforeStart(name, .claimUnknown)
             case .waiting: throw CommandError(ErrorReport.unexpectedAnswer)
             }
-        case .done(let answer): throw ClientSession.unexpectedAnswerError(answer)
+        case .done(let answer): throw session.acquireError(answer)
         }
     }
 

@@ -26,6 +26,8 @@ package struct ClientSession: ~Copyable {
     package private(set) var lastRequestID: RequestID?
     /// Whether the cluster has queued the claim of any acquire in ``submitAndWait(isCancelled:_:)``.
     private(set) var wasQueued = false
+    /// Whether the command line has `--wait`.
+    private var hasWaitFlag = false
 
     /// Larger than any cluster.
     private static var connectionsMax: Int { 64 }
@@ -48,6 +50,7 @@ package struct ClientSession: ~Copyable {
         }
         try self.init(endpoints, timeout, areDefault: areDefault, stopMargin: stopMargin, after: finding)
         if case .certain(let chosen) = finding { loop.cores[coreIndex].skipSurvey(choosing: chosen) }
+        hasWaitFlag = arguments.text("wait") != nil
     }
 
     /// Creates a client of the cluster at these endpoints.
@@ -197,6 +200,14 @@ package struct ClientSession: ~Copyable {
     package static func unexpectedAnswerError(_ answer: RequestAnswer) -> CommandError {
         if case .outcome(let outcome) = answer, case .refused(let error) = outcome { return CommandError(error) }
         return CommandError(ErrorReport.unexpectedAnswer)
+    }
+
+    /// The error for an answer to an acquire that is no grant. It does not advise `--wait` if that flag was given.
+    func acquireError(_ answer: RequestAnswer) -> CommandError {
+        guard hasWaitFlag, case .outcome(.refused(let error)) = answer else {
+            return Self.unexpectedAnswerError(answer)
+        }
+        return CommandError(ErrorReport(error, waitOption: nil))
     }
 
     /// Waits a moment until the client has cancelled acquires with an unknown outcome. Returns false if some are left.

@@ -45,7 +45,10 @@ package enum ConsulRequest: Sendable {
         case ("session/destroy", 4): (allowed, self) = (.put, .session(.destroy(id: path[3])))
         case ("session/info", 4): (allowed, self) = (.get, .session(.info(id: path[3])))
         case ("session/list", 3): (allowed, self) = (.get, .session(.list))
-        default: throw HTTPError(.notFound, "this server has only the sessions and keys of Consul")
+        default:
+            throw HTTPError(
+                .notFound,
+                "Leasehold's own API is under /leasehold/v1; /v1 has only the sessions and keys of Consul")
         }
         guard method == allowed else { throw .methodNotAllowed("this path", allowing: [allowed]) }
     }

@@ -46,7 +46,10 @@ package enum KubernetesRequest: Sendable {
                 return (path[4], path.count == 7 ? path[6] : nil)
             }
         }
-        throw HTTPError(.notFound, "the server could not find the requested resource: it has only leases")
+        throw HTTPError(
+            .notFound,
+            "the server could not find the requested resource: it has only leases, and Leasehold's own API is under "
+                + "/leasehold/v1")
     }
 }
 

@@ -4,13 +4,14 @@ package import LeaseholdBase
 /// Errors for requests that the cluster declined.
 extension ErrorReport {
     /// The cluster declined the request. The message suggests a command that helps.
-    /// - Parameter waitOption: How the caller spells the option that waits for a lease.
-    package init(_ error: LeaseError, waitOption: String = "the option wait") {
+    /// - Parameter waitOption: How the caller spells the option that waits for a lease. Nil if it was given.
+    package init(_ error: LeaseError, waitOption: String? = "the option wait") {
         var (advice, details): (String?, [JSON.Member]) = (nil, [])
         switch error {
         case .held(let held):
             let remedy = held.isLockDelay ? "; leasehold get shows all lock-delays, and revoke --now ends one" : ""
-            advice = "\(waitOption) says how long to wait for it\(remedy)"
+            let step = waitOption.map { "\($0) says how long to wait for it" } ?? "the wait has ended"
+            advice = step + remedy
             details = [
                 ("name", .string(held.name)), ("holder", .string(held.holder)),
                 ("token", .decimalString(held.token.rawValue)),

@@ -73,6 +73,8 @@ def test_pods_never_share_a_machine_unless_that_is_allowed(render):
 def test_notes_name_the_value_that_lets_pods_share_a_machine():
     notes = helm("install", "leasehold", CHART, "--dry-run=client").split("\nNOTES:\n")[1]
     assert "--set spread.machines=ScheduleAnyway" in notes
+    # Before `init`, no pod becomes ready, so a rolling update never gets past its first pod.
+    assert re.search(r"helm uninstall --namespace \S+ leasehold\n.*`helm install`", notes, re.DOTALL)
 
 
 def test_chart_creates_no_key_and_pods_mount_only_that_of_the_nodes(render):

@@ -121,6 +121,7 @@ struct ScrapeCall: HTTPCall {
         results.add(.groupPartitions, name, view.partitions.count)
         results.add(.groupUnowned, name, unowned.count - pausedCount)
         results.add(.groupUnownedInPause, name, pausedCount)
+        results.add(.groupDeclined, name, view.workers.reduce(0) { $0 + $1.declinedCount })
         results.add(.groupPaused, name, isPaused(GroupLeaseName.workers(of: name)) ? 1 : 0)
         let active = partitions.filter { !isPaused($0) }
         let read = active.prefix(ScrapeSelection.maxPartitions - partitionCount)

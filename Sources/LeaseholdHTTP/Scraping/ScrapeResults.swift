@@ -1,12 +1,13 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 
 /// The series of a scrape by name.
 struct ScrapeResults: Sendable {
     enum Series: Int, CaseIterable {
         case prefixJobs, jobMissed, jobOverdue, jobFailing
         case leaseHolders, leasePaused, leaseFailures
-        case groupPartitions, groupUnowned, groupUnownedInPause, groupPaused, groupFailures
+        case groupPartitions, groupUnowned, groupUnownedInPause, groupDeclined, groupPaused, groupFailures
 
         fileprivate var metric: (name: String, help: String) {
             switch self {
@@ -28,6 +29,11 @@ struct ScrapeResults: Sendable {
                 ("leasehold_group_partitions_unowned", "The partitions without an owner that no pause covers.")
             case .groupUnownedInPause:
                 ("leasehold_group_partitions_paused", "The partitions without an owner that a pause covers.")
+            case .groupDeclined:
+                (
+                    "leasehold_group_partitions_declined",
+                    "Partitions whose work fails or hangs, once for each worker that reports it."
+                )
             case .groupPaused: ("leasehold_group_paused", "Whether a pause keeps workers from joining the group.")
             case .groupFailures:
                 (
@@ -56,11 +62,12 @@ struct ScrapeResults: Sendable {
         add(.jobFailing, job.name, job.isFailing && !job.isInFirstRetry ? 1 : 0)
     }
 
-    /// Counts the tenures that an alert is about. An administrator who revokes a lease knows of that already.
+    /// Counts the tenures that an alert is about. An operator who has ended a holder knows of that already.
     static func recentFailures(in tenures: [TenureView], now: LogTime) -> Int {
         tenures.count { tenure in
             let hasFailed = tenure.reason == .expired || tenure.result == .failed
-            return hasFailed && tenure.revocation == nil && tenure.logTimes.upperBound + failureWindow > now
+            let wasEnded = tenure.revocation != nil || tenure.details.failureReason.hasSuffix(RunFailure.shutdownSuffix)
+            return hasFailed && !wasEnded && tenure.logTimes.upperBound + failureWindow > now
         }
     }
 

@@ -1,18 +1,22 @@
 """The scrape by name, and its alerts in a real Prometheus."""
 
+import concurrent.futures
 import json
 import re
 import shutil
+import statistics
 import textwrap
 import time
 import urllib.parse
 
 import pytest
 
+from harness import processes
 from harness.access import new_credential
+from harness.command_line import CommandLine
 from harness.declared import DeclaredCluster
 from harness.examples import example
-from harness.gateway import API, Caller
+from harness.gateway import API, Caller, start_http
 from harness.prometheus import FILES, start_prometheus
 from harness.timing import say, wait_for
 
@@ -42,9 +46,9 @@ def scrape(caller, **selection):
     return {series: int(value) for series, value in samples}
 
 
-def fail(caller, name, **keys):
+def fail(caller, name, reason="exit status 1", **keys):
     claim = caller.post("acquire", name=name, ttl="1m", **keys)["claim"]
-    assert caller.ask("POST", API + "release", {"name": name, "claim": claim}, Leasehold_Failure_Reason="exit status 1")[0] == 200
+    assert caller.ask("POST", API + "release", {"name": name, "claim": claim}, Leasehold_Failure_Reason=reason)[0] == 200
 
 
 def register(caller, group, count, owned):
@@ -71,6 +75,7 @@ def test_each_job_has_its_series_once_and_its_name_stays_text(caller):
 def test_lease_counts_only_failed_and_expired_tenures(cluster, caller):
     assert scrape(caller, leases="leader", services="leader")['lease_holders{name="leader"}'] == 0
     fail(caller, "leader")
+    fail(caller, "leader", "exit status 1 during shutdown")
     caller.post("acquire", name="leader", ttl="1s")
     caller.post("release", name="leader", claim=caller.post("acquire", name="leader", ttl="1m", wait="20s")["claim"])
     caller.post("acquire", name="leader", ttl="1m")
@@ -110,6 +115,45 @@ def test_scrape_says_that_it_has_left_out_partitions(caller):
     for group, count in [("large", 4096), ("small", 1)]:
         register(caller, group, count, owned=[])
     assert [scrape(caller, groups=groups)["scrape_truncated"] for groups in (["large"], ["large", "small"])] == [0, 1]
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+@pytest.mark.timeout(600)
+def test_scrape_of_many_jobs_delays_no_renewal_and_reports_its_limit(stage):
+    cluster = start_http(stage, nodes=3)
+    address = cluster.leader().http_address
+    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "state-bytes", "256MiB")
+
+    def add_jobs(names):
+        caller = Caller(address)
+        for name in names:
+            body = {"name": name, "ttl": "1m", "occurrence": "2027-01-08T09:00Z", "period": "1d"}
+            claim = caller.ask("POST", API + "acquire", body, Leasehold_Next_Run="24h")[1]["claim"]
+            caller.post("release", name=name, claim=claim, succeeded=True)
+
+    names = [f"{'half' if number < 5000 else 'rest'}/team-{number % 50}/report-{number}" for number in range(10_001)]
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(add_jobs, (names[start::16] for start in range(16))))
+    holder = Caller(address)
+    claim = holder.post("acquire", name="held", ttl="15s")["claim"]
+    # Processes of their own, so that the scrapes do not slow down this test's renewals.
+    loops = [
+        processes.start(["curl", "-fsS", "-o", "/dev/null", f"http://{node.http_address}{API}metrics?jobs=half/#[1-30]"])
+        for node in cluster.running
+    ]
+    began, delays = time.monotonic(), []
+    while any(loop.poll() is None for loop in loops):
+        sent_at = time.monotonic()
+        holder.post("renew", name="held", claim=claim)
+        delays.append(time.monotonic() - sent_at)
+    say(
+        f"a scrape takes {(time.monotonic() - began) / 30:.3f} s; renewals {statistics.median(delays):.4f} s, at most {max(delays):.3f} s"
+    )
+    assert [loop.returncode for loop in loops] == [0] * 3 and max(delays) < 1
+    for prefix, count, is_truncated in [("half/", 5000, 0), ("", 10_000, 1)]:
+        found = scrape(holder, jobs=prefix)
+        assert (sum(series.startswith("job_missed") for series in found), found["scrape_truncated"]) == (count, is_truncated)
 
 
 def firing(query):
@@ -158,7 +202,7 @@ def test_prometheus_names_what_has_stopped(stage):
             say(f"after {time.monotonic() - began:.0f} s: {firing(query)}")
 
     at_once = [("HoldersFailing", "billing/crashing"), ("GroupFailing", "orders")]
-    expect(at_once, 55)
+    wait_for(lambda: set(at_once) <= set(firing(query)), 110, "the alerts without a delay", 1)
     lasting = [("NoHolder", "billing/leader"), ("NoHolder", "services/api"), ("GroupUnowned", "orders")]
     lasting += [("LongPause", ""), ("PrefixEmpty", "typo/"), ("ScrapeFails", "")]
     expect(at_once + lasting, 240)

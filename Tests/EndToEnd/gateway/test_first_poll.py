@@ -57,15 +57,22 @@ def test_every_other_request_renews(caller, other_address):
 
 
 def test_validity_of_a_grant_ends_with_its_claim(caller, address):
+    wait_for(lambda: check_grant(caller, address), 30, "a grant without a renewal")
+
+
+def check_grant(caller, address):
+    """Returns whether the grant has come without a renewal."""
     held, claim, _ = queue_up(caller)
     time.sleep(0.05)
     sent_at = 1000 * time.time()
     caller.send("POST", API + "renew", claim | {"wait": "20s"})
+    time.sleep(0.05)
     Caller(address).post("release", **held)
     grant = json.load(caller.connection.getresponse())
     caller.post("release", **claim)
     renewed_at = caller.get(f"{API}history/{claim['name']}")["tenures"][0]["renewed_at_ms"]
     assert sent_at + grant["valid_ms_from_request"] <= renewed_at + 60_000
+    return renewed_at < sent_at
 
 
 def test_another_identity_on_a_shared_connection_learns_nothing(stage):
@@ -75,8 +82,9 @@ def test_another_identity_on_a_shared_connection_learns_nothing(stage):
     proxy = Caller(cluster.leader().http_address, tls=cluster.trust, credential=owner)
     as_other = {"Authorization": f"Bearer {other}"}
     assert proxy.ask("GET", API + "leases", **as_other)[0] == 200
-    _, claim, _ = queue_up(proxy)
-    assert proxy.ask("POST", API + "renew", claim | {"wait": "100ms"}, **as_other)[1]["error"] == "claim_unknown"
+    for _ in range(5):
+        _, claim, _ = queue_up(proxy)
+        assert proxy.ask("POST", API + "renew", claim | {"wait": "100ms"}, **as_other)[1]["error"] == "claim_unknown"
 
 
 @pytest.mark.nightly

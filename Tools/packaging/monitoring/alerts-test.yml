@@ -382,7 +382,8 @@ tests:
       - {series: 'leasehold_group_paused{job="names@leasehold", instance="2", name="a"}', values: 0x24 1x20}
       - {series: 'leasehold_group_partitions{job="names@leasehold", instance="1", name="b"}', values: 8x19 0x25}
       - {series: 'leasehold_partitions_unowned{job="leasehold", instance="1"}', values: 0 4 0x7 1x14 4x20}
-      - {series: 'leasehold_partitions_declined{job="leasehold", instance="1"}', values: 0x45}
+      - {series: 'leasehold_partitions_declined{job="leasehold", instance="1"}', values: 0x9 1x35}
+      - {series: 'leasehold_group_partitions_declined{job="names@leasehold", instance="1", name="a"}', values: 0x9 1x35}
     promql_expr_test:
       - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
         eval_time: 9m
@@ -449,3 +450,19 @@ tests:
         eval_time: 61m
         exp_samples:
           - {labels: '{alertname="LeaseholdLongPause", job="leasehold"}', value: 1}
+  - interval: 1m
+    input_series:
+      # Every third scrape fails, and its job begins like that of a cluster. The history keeps a failure for two minutes.
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x12}
+      - {series: 'leasehold_raft_term{job="leasehold", instance="1"}', values: 1x12}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x12}
+      - {series: 'up{job="leasehold-names@leasehold", instance="1"}', values: 1 1 0 1 1 0 1 1 0 1 1 0}
+      - {series: 'leasehold_scrape_truncated{job="leasehold-names@leasehold", instance="1"}', values: 0 0 stale 0 0 stale 0 0 stale 0 0 stale}
+      - {series: 'leasehold_lease_holders{job="leasehold-names@leasehold", instance="1", name="a"}', values: 0 0 stale 0 0 stale 0 0 stale 0 0 stale}
+      - {series: 'leasehold_lease_recent_failures{job="names@leasehold", instance="1", name="b"}', values: 0 0 1 1 0 1 1 0 1 1 0 0}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdNoHolder", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdHoldersFailing", job="leasehold", name="b"}', value: 1}

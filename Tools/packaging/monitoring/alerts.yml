@@ -6,9 +6,9 @@ groups:
       # Only a leader that grants prevents this alert. A job stays known for an hour after its last target has vanished.
       - alert: LeaseholdOutage
         expr: >-
-          max by (job) (max_over_time(up{job=~"leasehold.*"}[1h])) unless max by (job) (leasehold_raft_is_leader == 1
+          max by (job) (max_over_time(up{job=~"leasehold[^@]*"}[1h])) unless max by (job) (leasehold_raft_is_leader == 1
           unless ignoring (code) leasehold_problems{code=~"no_quorum|not_granting|quarantine"} > 0)
-          or absent(up{job=~"leasehold.*"})
+          or absent(up{job=~"leasehold[^@]*"})
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -25,7 +25,7 @@ groups:
           summary: "A restored cluster runs beside another cluster, so new clients fail with wrong_cluster."
           description: "Run leasehold status for each node, and follow 'If the restore was a mistake' in the manual."
       - alert: LeaseholdNodeDown
-        expr: up{job=~"leasehold.*"} unless leasehold_raft_term
+        expr: up{job=~"leasehold[^@]*"} unless leasehold_raft_term
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -177,7 +177,8 @@ groups:
         expr: >-
           max by (job) (leasehold_partitions_unowned + max_over_time(leasehold_partitions_declined[2m])
           and leasehold_raft_is_leader == 1)
-          - (sum by (job) (leasehold:group_partitions_unowned + leasehold:group_partitions_paused) or 0 * max by (job) (leasehold_partitions_unowned)) > 0
+          - (sum by (job) (leasehold:group_partitions_unowned + leasehold:group_partitions_paused
+          + max_over_time(leasehold:group_partitions_declined[2m])) or 0 * max by (job) (leasehold_partitions_unowned)) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -232,28 +233,55 @@ groups:
   - name: leasehold-names
     rules:
       # Every node answers a scrape by name. These rules keep one series for each name, under the job of its cluster.
+      # They bridge scrapes that fail at all nodes, which would otherwise restart the timers of the alerts.
       - record: leasehold:job_missed
-        expr: max by (job, name) (label_replace(leasehold_job_missed, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_job_missed
+          or (last_over_time(leasehold_job_missed[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:job_overdue
-        expr: max by (job, name) (label_replace(leasehold_job_overdue, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_job_overdue
+          or (last_over_time(leasehold_job_overdue[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:job_failing
-        expr: max by (job, name) (label_replace(leasehold_job_failing, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_job_failing
+          or (last_over_time(leasehold_job_failing[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:lease_holders
-        expr: max by (job, name) (label_replace(leasehold_lease_holders, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_lease_holders
+          or (last_over_time(leasehold_lease_holders[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:lease_paused
-        expr: max by (job, name) (label_replace(leasehold_lease_paused, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_lease_paused
+          or (last_over_time(leasehold_lease_paused[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:lease_recent_failures
-        expr: max by (job, name) (label_replace(leasehold_lease_recent_failures, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_lease_recent_failures
+          or (last_over_time(leasehold_lease_recent_failures[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:group_partitions
-        expr: max by (job, name) (label_replace(leasehold_group_partitions, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_group_partitions
+          or (last_over_time(leasehold_group_partitions[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:group_partitions_unowned
-        expr: max by (job, name) (label_replace(leasehold_group_partitions_unowned, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_group_partitions_unowned
+          or (last_over_time(leasehold_group_partitions_unowned[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:group_partitions_paused
-        expr: max by (job, name) (label_replace(leasehold_group_partitions_paused, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_group_partitions_paused
+          or (last_over_time(leasehold_group_partitions_paused[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:group_partitions_declined
+        expr: >-
+          max by (job, name) (label_replace(leasehold_group_partitions_declined
+          or (last_over_time(leasehold_group_partitions_declined[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:group_paused
-        expr: max by (job, name) (label_replace(leasehold_group_paused, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_group_paused
+          or (last_over_time(leasehold_group_paused[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       - record: leasehold:group_recent_failures
-        expr: max by (job, name) (label_replace(leasehold_group_recent_failures, "job", "$1", "job", ".*@(.*)"))
+        expr: >-
+          max by (job, name) (label_replace(leasehold_group_recent_failures
+          or (last_over_time(leasehold_group_recent_failures[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
       # An outage has its own alert, which replaces all of these.
       - alert: LeaseholdJobMissed
         expr: >-
@@ -290,9 +318,12 @@ groups:
         annotations:
           summary: "The lease or service {{ $labels.name }} has no holder."
           description: "leasehold history {{ $labels.name }} shows the last holders, and why they ended. Start their program, or read its log."
+      # A busy cluster drops tenures from its history within minutes, so this also adds up the rises of the gauge.
       - alert: LeaseholdHoldersFailing
         expr: >-
-          leasehold:lease_recent_failures >= 3 unless leasehold:lease_paused > 0
+          (leasehold:lease_recent_failures >= 3
+          or sum_over_time(clamp_min(leasehold:lease_recent_failures - leasehold:lease_recent_failures offset 1m, 0)[9m:1m]) >= 3)
+          unless leasehold:lease_paused > 0
           unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
         labels: {severity: warning}
         annotations:
@@ -309,11 +340,12 @@ groups:
           description: "leasehold partitions {{ $labels.name }} shows the partitions and workers. Start the workers, or read their logs."
       - alert: LeaseholdGroupFailing
         expr: >-
-          leasehold:group_recent_failures >= 3
+          (leasehold:group_recent_failures >= 3 or max_over_time(leasehold:group_partitions_declined[2m]) > 0)
+          unless leasehold:group_paused > 0
           unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} owners of one partition of {{ $labels.name }} have failed or expired in ten minutes."
+          summary: "The work of a partition of {{ $labels.name }} hangs, or has failed or expired three times in ten minutes."
           description: "leasehold partitions {{ $labels.name }} shows failing partitions, and leasehold history {{ $labels.name }}/NUMBER shows the reasons."
       # A job stays known for an hour after its last target has vanished.
       - alert: LeaseholdScrapeFails

@@ -8,6 +8,8 @@ package enum RunFailure: Hashable, Sendable {
     package enum Kind: Hashable, Sendable { case plain, job, partition }
 
     case status(ExitStatus)
+    /// The command has failed after it was asked to end, as many programs do in each deployment or rebalance.
+    case statusInShutdown(ExitStatus)
     case programNotFound
     case programNotRunnable
     case notStarted
@@ -26,6 +28,9 @@ package enum RunFailure: Hashable, Sendable {
     case guardianKilled
     case runnerKilled
 
+    /// Ends the text of ``statusInShutdown(_:)``. Alerts do not count such failures.
+    package static var shutdownSuffix: String { " during shutdown" }
+
     /// SIGHUP, SIGINT, SIGQUIT and SIGTERM, whose numbers POSIX defines.
     private static var requestsToEnd: [Int32] { [1, 2, 3, 15] }
     /// `ENOENT` on all supported systems.
@@ -42,13 +47,15 @@ package enum RunFailure: Hashable, Sendable {
                 self = .interrupted(signal: signal)
             } else if status == .exited(0) || (signal != nil && Self.obeysRequestToEnd(status)) {
                 return nil
+            } else if hasLostGuardian, status == .forciblyKilled {
+                self = .guardianKilled
             } else {
-                self = hasLostGuardian && status == .forciblyKilled ? .guardianKilled : .status(status)
+                self = signal == nil ? .status(status) : .statusInShutdown(status)
             }
         // A partition is stopped for a rebalance or a shutdown. Only `--max-hold` stops other commands.
         case .stopped(let status) where kind == .partition:
             if Self.obeysRequestToEnd(status) { return nil }
-            self = .status(status)
+            self = .statusInShutdown(status)
         case .cutShort(let cutoff) where kind == .partition && cutoff != .lease: self = .processesTerminated
         case .stopped, .cutShort(.stop): self = .maxHoldExceeded
         case .cutShort(.signal): self = .waitInterrupted
@@ -88,6 +95,7 @@ package enum RunFailure: Hashable, Sendable {
         switch self {
         case .status(.exited(let code)): "exit status \(code)"
         case .status(.killed(let signal)): "killed by \(signalName(signal))"
+        case .statusInShutdown(let status): Self.status(status).text(signalName: signalName) + Self.shutdownSuffix
         case .programNotFound: "program not found"
         case .programNotRunnable: "program not runnable"
         case .notStarted: "the command was not started"

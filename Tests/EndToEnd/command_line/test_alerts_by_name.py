@@ -147,9 +147,8 @@ def test_scrape_of_many_jobs_delays_no_renewal_and_reports_its_limit(stage):
         sent_at = time.monotonic()
         holder.post("renew", name="held", claim=claim)
         delays.append(time.monotonic() - sent_at)
-    say(
-        f"a scrape takes {(time.monotonic() - began) / 30:.3f} s; renewals {statistics.median(delays):.4f} s, at most {max(delays):.3f} s"
-    )
+    say(f"a scrape takes {(time.monotonic() - began) / 30:.3f} s")
+    say(f"renewals take {statistics.median(delays):.4f} s, at most {max(delays):.3f} s")
     assert [loop.returncode for loop in loops] == [0] * 3 and max(delays) < 1
     for prefix, count, is_truncated in [("half/", 5000, 0), ("", 10_000, 1)]:
         found = scrape(holder, jobs=prefix)

@@ -123,7 +123,7 @@ def test_scrape_says_that_it_has_left_out_partitions(caller):
 def test_scrape_of_many_jobs_delays_no_renewal_and_reports_its_limit(stage):
     cluster = start_http(stage, nodes=3)
     address = cluster.leader().http_address
-    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "state-bytes", "256MiB")
+    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "state-bytes", str(256 << 20))
 
     def add_jobs(names):
         caller = Caller(address)

@@ -36,6 +36,7 @@ extension Subcommand {
             pauses = response.pauses
             guard response.page.hasMore, !response.page.jobs.isEmpty else { break }
         }
+        if jobs.isEmpty { arguments.output.warnIfPattern(prefix: prefix) }
         try arguments.output.write(.array(jobs.map { $0.json(pauses: pauses) })) {
             let showsRunning = jobs.contains { $0.running != nil }
             let showsNextRun = jobs.contains { $0.nextRun != nil }

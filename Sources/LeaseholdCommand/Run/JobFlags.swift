@@ -8,13 +8,16 @@ internal import LeaseholdSystem
 extension Flag {
     /// The flags that make a command a scheduled job.
     static let job: [Flag] = [
-        .value("schedule", "CRON", "run once for each time of the scheduler's cron expression, such as '0 9 * * 1-5'"),
+        .value("schedule", "CRON", "run once for each time of the scheduler's cron expression, such as '0 9 * * 1-5'")
+            .confused(with: "cron", advice: "use --schedule"),
         .value("once-per", "PERIOD", "run once per calendar period, such as 15m, 1h, day, week or month"),
         .value(
             "at", "TIME",
             "when the scheduler fires, such as 22:00, 'Sun 22:00' or '28 22:00'; required for periods above 1h"),
         .value(
-            "zone", "NAME", "the scheduler's time zone, such as UTC or Europe/Berlin; required with --schedule or --at"),
+            "zone", "NAME", "the scheduler's time zone, such as UTC or Europe/Berlin; required with --schedule or --at"
+        )
+        .confused(with: "timezone", advice: "use --zone"),
         .value("once-for", "TEXT", "run once for the occurrence with this name, such as 2026-Q4"),
         .value("max-attempts", "COUNT", "give up an occurrence after COUNT failures (default no limit)"),
         .boolean("force", "run a job now, in addition to its scheduled runs"),

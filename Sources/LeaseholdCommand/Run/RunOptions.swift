@@ -121,6 +121,11 @@ struct RunOptions {
         let names = arguments.positionals
         if names.contains("") { throw CommandError(.nameInvalid, "a NAME is empty; is a variable unset?") }
         func isGiven(_ flag: String) -> Bool { arguments.has(flag) || arguments.text(flag) != nil }
+        // Without quotes, the shell passes the other fields as names, and replaces each * by the names of files.
+        if names.count > 4, let schedule = arguments.text("schedule"), !schedule.contains(" "), !schedule.hasPrefix("@")
+        {
+            throw CommandError(.usage, "put the expression into quotes, as in --schedule '0 9 * * 1-5'")
+        }
         if names.count > 1,
             let flag = ["schedule", "once-per", "once-for", "record", "budget-of", "partitions"].first(where: isGiven)
         {

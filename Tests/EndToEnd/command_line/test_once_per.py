@@ -196,6 +196,8 @@ def test_invalid_flags_are_explained(line):
     for flags, advice in (
         ("--force", "add --schedule"),
         ("--max-attempts 2", "add --schedule"),
+        ("--schedule 0 9 1 1 1 --zone UTC", "into quotes"),
+        ("--cron @daily", "use --schedule"),
         ("--once-per 31d", "week, month"),
         ("--once-per 1d --once-for a", "not both"),
         ("--once-per 1d --at 03:00 --zone Mars/Olympus", "time zone"),

@@ -56,11 +56,11 @@ def test_wrong_flags_are_refused_with_their_cause(line, words, cause):
 
 CAUSES = {
     "@reboot": "each machine boots at another",
-    "@every 5m": "is unknown: use five fields, or one of @annually, @daily",
+    "@every 5m": "is unknown: use five fields, or one of @hourly, @daily",
     "": "has 0 fields",
     "0 3 * *": "has 4 fields",
-    "0 0 3 * * *": "has 6 fields, as in Quartz and Spring",
-    "0 0 3 ? * MON-FRI 2030": "has 7 fields, as in Quartz and Spring",
+    "0 0 3 * * *": "seconds and years of Quartz and Spring",
+    "0 0 3 ? * MON-FRI 2030": "has 7 fields",
     "CRON_TZ=UTC 0 3 * * *": "give the time zone separately",
     "0 3 30 2 *": "never fires",
     "0 3 31 apr,jun *": "never fires",

@@ -382,16 +382,20 @@ tests:
       - {series: 'leasehold_group_paused{job="names@leasehold", instance="2", name="a"}', values: 0x24 1x20}
       - {series: 'leasehold_group_partitions{job="names@leasehold", instance="1", name="b"}', values: 8x19 0x25}
       - {series: 'leasehold_partitions_unowned{job="leasehold", instance="1"}', values: 0 4 0x7 1x14 4x20}
-      - {series: 'leasehold_partitions_declined{job="leasehold", instance="1"}', values: 0x9 1x35}
-      - {series: 'leasehold_group_partitions_declined{job="names@leasehold", instance="1", name="a"}', values: 0x9 1x35}
+      - {series: 'leasehold_partitions_declined{job="leasehold", instance="1"}', values: 0x14 1x30}
+      - {series: 'leasehold_group_partitions_declined{job="names@leasehold", instance="1", name="a"}', values: 0x14 1x30}
     promql_expr_test:
       - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
         eval_time: 9m
         exp_samples: []
       - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
-        eval_time: 23m
+        eval_time: 13m
         exp_samples:
           - {labels: '{alertname="LeaseholdGroupUnowned", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdGroupFailing", job="leasehold", name="a"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 23m
+        exp_samples:
           - {labels: '{alertname="LeaseholdGroupFailing", job="leasehold", name="a"}', value: 1}
           - {labels: '{alertname="LeaseholdGroupUnowned", job="leasehold", name="b"}', value: 1}
       - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})

@@ -299,7 +299,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The job {{ $labels.name }} has not succeeded for a period and a quarter."
-          description: "leasehold job list {{ $labels.name }} shows whether it is paused, hangs or fails."
+          description: "leasehold job list {{ $labels.name }} shows whether it is paused, hangs or fails. If it does none of these, check its scheduler."
       - alert: LeaseholdJobFailing
         expr: >-
           leasehold:job_failing > 0
@@ -329,9 +329,11 @@ groups:
         annotations:
           summary: "{{ $value }} holders of {{ $labels.name }} have failed or expired in ten minutes."
           description: "leasehold history {{ $labels.name }} shows their machines and reasons."
+      # A declined partition has no owner between its retries, and is left to the next alert.
       - alert: LeaseholdGroupUnowned
         expr: >-
           (leasehold:group_partitions_unowned > 0 or leasehold:group_partitions == 0) unless leasehold:group_paused > 0
+          unless leasehold:group_partitions_declined > 0
           unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
         for: 2m
         labels: {severity: warning}

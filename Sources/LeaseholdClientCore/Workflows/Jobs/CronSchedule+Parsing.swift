@@ -49,7 +49,9 @@ extension CronSchedule {
         guard words.count == 6 || words.count == 7 else {
             throw CronError("has \(words.count) \(words.count == 1 ? "field" : "fields"): \(expected)")
         }
-        throw CronError("has \(words.count) fields, as in Quartz and Spring, which add seconds and years: \(expected)")
+        throw CronError(
+            "has \(words.count) fields: \(expected). Leave out blanks in a list, the command, "
+                + "and the seconds and years of Quartz and Spring")
     }
 
     private func checkDays(ofMonth: String, ofWeek: String) throws(CronError) {

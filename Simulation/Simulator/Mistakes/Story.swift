@@ -52,7 +52,7 @@ package struct Story: Sendable {
             ],
             watch: 20_000, "Three restores make three clusters. None grants a lease until two of them are emptied."),
         Story(
-            "diverged-node", .healthy, [Step(kind: .corrupt, node: 2)], watch: 40_000,
+            "diverged-node", .healthy, [Step(kind: .corrupt, node: 1)], watch: 40_000,
             "The state of one node differs. The majority outvotes it, and it is replaced like a lost disk."),
     ]
 }

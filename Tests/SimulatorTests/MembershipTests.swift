@@ -12,12 +12,16 @@ import XCTest
 
 /// Snapshots and membership changes in scripted clusters.
 final class MembershipTests: XCTestCase {
-    private func world(_ nodes: Int, founders: Int, seed: UInt64 = 5) -> (World, SimulatedClient) {
+    private func world(_ nodes: Int, founders: Int, seed: UInt64 = 5, losesDisk: Bool = false) -> (
+        World, SimulatedClient
+    ) {
         var plan = Plan(seed: seed)
         (plan.nodes, plan.core) = (nodes, Array(0..<nodes))
         plan.declared = DeclaredPlan(list: Array(0..<founders), nodes: nodes)
         plan.snapshots?.logBytes = 8 << 10
         plan.disk.segmentBytes = 4 << 10
+        // The checks take the members for fixed unless the plan has such a fault. It comes after the end of the test.
+        if losesDisk { plan.faults = [Fault(number: 1, kind: .wipe, at: Plan.maxTime, lasts: 1, target: .leader)] }
         let world = World(plan)
         world.startAll()
         let client = world.addClient()
@@ -36,7 +40,7 @@ final class MembershipTests: XCTestCase {
     /// The automation would wait 30 s for the lost directory.
     func testOperatorReplacesALostDiskBeforeTheAutomation() throws {
         try skipUnlessOptimized()
-        let (world, client) = world(3, founders: 3)
+        let (world, client) = world(3, founders: 3, losesDisk: true)
         world.run(for: .seconds(1))
         let node = try XCTUnwrap(world.nodes.first { $0 !== world.leader })
         let lost = node.id

@@ -86,7 +86,7 @@ extension Subcommand {
         summary: "End the pause of a prefix.",
         details: """
             PREFIX must match the pause exactly, as leasehold status shows it. The command
-            ends that pause whoever has set it.
+            also ends a pause that somebody else has set.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

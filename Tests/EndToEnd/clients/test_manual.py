@@ -39,7 +39,7 @@ def cluster(stage):
 
 def as_script(table):
     """The command of a crontab or a systemd unit, with `echo` in place of the reader's program."""
-    command = re.search(r"^(?:ExecStart=|(?:[\d*]+ +){5})/usr/bin/(.*)", table, re.MULTILINE)[1]
+    command = re.search(r"^(?:ExecStart=|(?:[\d*-]+ +){5})/usr/bin/(.*)", table, re.MULTILINE)[1]
     return command.replace("/usr/local/bin/", "echo ")
 
 

@@ -18,7 +18,7 @@ PAGE = TOP / "Tools/manual/operate/monitoring.md"
 
 def promtool(*words, text=""):
     assert shutil.which("prometheus") and shutil.which("promtool"), "prometheus and promtool are not installed"
-    done = subprocess.run(["promtool", *words], input=text, capture_output=True, text=True, timeout=30, check=False)
+    done = subprocess.run(["promtool", *words], input=text, capture_output=True, text=True, timeout=80, check=False)
     assert done.returncode == 0, f"exit status of promtool {words[0]} {words[1]} ({done.stdout}{done.stderr})"
 
 

@@ -156,6 +156,12 @@ def test_scheduled_jobs_are_listed_with_failures_first(node, page):
     shows(page, "#detail-body", "<b>host</b>")
 
 
+def test_job_shows_its_next_run(node, page):
+    run = {"name": "cron/report", "ttl": "1h", "occurrence": "1", "period": "366d"}
+    Caller(node.http_address).ask("POST", API + "acquire", run, Leasehold_Next_Run="800d")
+    shows(page, "#job-rows td:nth-child(4)", str(time.localtime(time.time() + 800 * 86_400).tm_year))
+
+
 def test_details_show_since_when_a_lease_is_held_and_its_revocation_before_and_after_the_release(node, page):
     caller = Caller(node.http_address)
     claim = caller.post("acquire", name="cron/sync", ttl="1h", holder="first", occurrence="Q4")["claim"]
@@ -189,9 +195,9 @@ def test_job_shows_its_first_run_its_reason_and_the_occurrence_to_repair(node, p
 
     claim = caller.post("acquire", name="cron/report", ttl="1h", holder="web-1", occurrence="today", period="1d")["claim"]
     shows(page, "#job-count", "1 · 1 running")
-    shows(page, "#job-rows td:nth-child(6)", "for today · web-1")
+    shows(page, "#job-rows td:nth-child(7)", "for today · web-1")
     fail(claim, "disk full")
-    shows(page, "#job-rows td:nth-child(5)", "disk full")
+    shows(page, "#job-rows td:nth-child(6)", "disk full")
     assert text(page, "#job-rows td:nth-child(2)") == "failing"
     fail(caller.post("acquire", name="cron/report", ttl="15s", occurrence="yesterday")["claim"], "no input")
     shows(page, "#job-rows td:nth-child(2)", "to repair: today, yesterday")

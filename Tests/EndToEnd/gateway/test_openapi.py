@@ -198,6 +198,7 @@ def use_jobs(call):
         call("release", **reference(run), succeeded=succeeded)
         call("acquire", 409, name="job", ttl="15s", occurrence="Q4", max_attempts=1)
         call("listJobs")
+    call("getMetricsByName", jobs="job", leases="job")
     call("getLease", name="job")
     call("forgetJob", name="job")
 

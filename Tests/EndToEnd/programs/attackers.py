@@ -204,10 +204,11 @@ def all_routes(description):
     """The method, path and body of a valid request for each route. Those of the JSON API come from its OpenAPI description."""
     name, found = "tenant/routes", []
     claim = {"name": name, "claim": "c1"}
-    values = claim | {"prefix": name, "to": "c2", "claims": [claim], "request": "0" * 15 + "1-1", "ttl": "15s"}
+    prefixes = {"prefix": name, "jobs": name}
+    values = claim | prefixes | {"to": "c2", "claims": [claim], "request": "0" * 15 + "1-1", "ttl": "15s"}
     for path, methods in description["paths"].items():
         for method, operation in methods.items():
-            keys = [each["name"] for each in operation["parameters"] if each.get("required") or each.get("name") == "prefix"]
+            keys = [each["name"] for each in operation["parameters"] if each.get("required") or each.get("name") in prefixes]
             query = "&".join(f"{key}={values.get(key, 1)}" for key in keys)
             body = ""
             if method == "post":

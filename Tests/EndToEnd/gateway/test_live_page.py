@@ -183,7 +183,7 @@ def test_details_show_since_when_a_lease_is_held_and_its_revocation_before_and_a
         shows(page, ".past li:last-child", words)
     for words in ("second", "still held"):
         shows(page, ".past li:first-child", words)
-    shows(page, "#job-rows td:nth-child(5)", "revoked by ana: INC-12")
+    shows(page, "#job-rows td:nth-child(6)", "revoked by ana: INC-12")
 
 
 def test_job_shows_its_first_run_its_reason_and_the_occurrence_to_repair(node, page):

@@ -143,7 +143,7 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'leasehold_future_claims_total{job="leasehold"}', values: 1x62}
+      - {series: 'leasehold_future_claims_total{job="leasehold"}', values: 1x90}
     alert_rule_test: [{eval_time: 70m, alertname: LeaseholdClaimFromFuture, exp_alerts: []}]
     promql_expr_test:
       - expr: count(ALERTS{alertname="LeaseholdClaimFromFuture", alertstate="firing"})
@@ -302,7 +302,7 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'leasehold_automation_paused{job="leasehold"}', values: 0x19 1x70}
-      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x62}
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x90}
     alert_rule_test: [{eval_time: 79m, alertname: LeaseholdAutomationPaused, exp_alerts: []}]
     promql_expr_test:
       - expr: count(ALERTS{alertname="LeaseholdAutomationPaused", alertstate="firing"})
@@ -311,8 +311,8 @@ tests:
   - interval: 1m
     input_series:
       # Each job alerts once, and the counts alert only for a job that the scrape does not select.
-      - {series: 'up{job="leasehold", instance="1"}', values: 1x62}
-      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x62}
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
       - {series: 'leasehold_job_failing{job="names@leasehold", instance="1", name="a"}', values: 1x30}
       - {series: 'leasehold_job_failing{job="names@leasehold", instance="2", name="a"}', values: 1x30}
       - {series: 'leasehold_job_failing{job="names@leasehold", instance="1", name="b"}', values: 0x9 1x20}
@@ -343,8 +343,8 @@ tests:
   - interval: 1m
     input_series:
       # A deployment and one failure alert nobody. A pause silences a lease that has stopped.
-      - {series: 'up{job="leasehold", instance="1"}', values: 1x62}
-      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x62}
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
       - {series: 'leasehold_lease_holders{job="names@leasehold", instance="1", name="a"}', values: 1 0 1x7 0x20}
       - {series: 'leasehold_lease_holders{job="names@leasehold", instance="2", name="a"}', values: 1 0 1x7 0x20}
       - {series: 'leasehold_lease_recent_failures{job="names@leasehold", instance="1", name="a"}', values: 1x9 3x20}
@@ -370,8 +370,8 @@ tests:
   - interval: 1m
     input_series:
       # A rebalance, then a crashing consumer, then a pause. Another group has no workers.
-      - {series: 'up{job="leasehold", instance="1"}', values: 1x62}
-      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x62}
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
       - {series: 'leasehold_group_partitions_unowned{job="names@leasehold", instance="1", name="a"}', values: 0 4 0x7 1x14 0x20}
       - {series: 'leasehold_group_partitions_unowned{job="names@leasehold", instance="2", name="a"}', values: 0 4 0x7 1x14 0x20}
       - {series: 'leasehold_group_partitions_paused{job="names@leasehold", instance="1", name="a"}', values: 0x24 4x20}
@@ -405,7 +405,7 @@ tests:
   - interval: 1m
     input_series:
       # The scrape is cut short, and selects nothing. Then it is refused, and then the cluster is down.
-      - {series: 'up{job="leasehold", instance="1"}', values: 1x62}
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x19 stale}
       - {series: 'up{job="names@leasehold", instance="1"}', values: 1x9 0x20}
       - {series: 'up{job="names@leasehold", instance="2"}', values: 1x9 0x20}
@@ -430,8 +430,8 @@ tests:
   - interval: 1m
     input_series:
       # A restored cluster answers reads in its quarantine, but grants nothing.
-      - {series: 'up{job="leasehold", instance="1"}', values: 1x62}
-      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x62}
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
       - {series: 'leasehold_lease_holders{job="names@leasehold", instance="1", name="a"}', values: 0x10}
       - {series: 'leasehold_lease_holders{job="names@leasehold", instance="2", name="a"}', values: 0x10}
       - {series: 'leasehold_problems{job="leasehold", instance="1", code="quarantine"}', values: 1x10}
@@ -443,8 +443,8 @@ tests:
   - interval: 1m
     input_series:
       # A pause is forgotten.
-      - {series: 'up{job="leasehold", instance="1"}', values: 1x62}
-      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x62}
+      - {series: 'up{job="leasehold", instance="1"}', values: 1x90}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x90}
       - {series: 'leasehold_long_pauses{job="leasehold", instance="1"}', values: 1x70}
     promql_expr_test:
       - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})

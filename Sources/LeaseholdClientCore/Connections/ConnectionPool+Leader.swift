@@ -18,6 +18,12 @@ extension ConnectionPool {
     /// The leader in the newest report, whether the client can reach it or not.
     var reportedLeaderID: NodeID? { leadership.reportedNode }
 
+    /// Whether the client follows the node at its first endpoint as the leader. It may know that node under a second address.
+    var followsFirstNode: Bool {
+        guard let leader, let node = connectedNode(at: leader) else { return false }
+        return node == endpoints.first?.node
+    }
+
     /// Handles a node's report about the leader.
     /// - Parameter isPinned: Whether a request waits for an endpoint, which must not be replaced then.
     mutating func handleReport(

@@ -43,6 +43,8 @@ extension ClientCore {
     package var knownAddresses: [String] { connections.addresses }
     /// The leader, if a connected node has reported it.
     package var knownLeader: NodeID? { connections.leader == nil ? nil : connections.reportedLeaderID }
+    /// Whether the node at the first endpoint leads, as far as the client knows.
+    package var isFirstNodeLeader: Bool { connections.followsFirstNode }
     /// Counters since the start.
     package var counts: ClientCounts { context.counts }
 

@@ -94,7 +94,7 @@ extension HTTPResponse {
     /// - Parameter core: It is not changed. A driver would copy it for a borrow.
     mutating func addClusterFields(of core: inout ClientCore) {
         guard core.hasReachedCluster else { return }
-        fields.reserveCapacity(fields.count + 2)
+        fields.reserveCapacity(fields.count + 3)
         fields.append(("Leasehold-Cluster", core.clusterID.description))
         fields.append(("Leasehold-Log-Time", String(core.newestLogTime.rawValue)))
     }

@@ -124,6 +124,10 @@ extension GatewayCore {
         guard connections[id.slot].mayKnowCluster else { return response }
         let client = connections[id.slot].client
         response.addClusterFields(of: &driver[client])
+        // A busy library looks for the leader among its endpoints. A separate gateway has no role, so its callers stay.
+        if settings.isInNode {
+            response.fields.append(("Leasehold-Role", driver[client].isFirstNodeLeader ? "leader" : "follower"))
+        }
         // Do not pass on a warning for the gateway's own client. It concerns the gateway's identity, not the caller's.
         if let warning = connections[id.slot].warning ?? (client == Self.ownClient ? nil : driver[client].warning) {
             let ascii = warning.utf8.map { (0x20..<0x7F).contains($0) ? $0 : UInt8(ascii: "?") }

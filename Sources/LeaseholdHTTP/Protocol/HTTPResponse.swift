@@ -103,7 +103,7 @@ package struct HTTPResponse: Sendable {
                 Leasehold-Log-Time\r
                 Access-Control-Allow-Methods: GET, POST, PUT, DELETE\r
                 Access-Control-Expose-Headers: Retry-After, ETag, Leasehold-API, Leasehold-Cluster, Leasehold-Log-Time, \
-                Leasehold-Warning\r
+                Leasehold-Role, Leasehold-Warning\r
 
                 """)
     }

@@ -17,8 +17,10 @@ final class GatewayScene {
     /// Each keeps its own connections.
     let callers: [HTTPProcess]
 
-    /// - Parameter isDirect: Whether the gateways have `--http-direct`.
-    init(isDirect: Bool = true) {
+    /// - Parameters:
+    ///   - isDirect: Whether the gateways have `--http-direct`.
+    ///   - isInNodes: Whether each node has one. Otherwise there are two separate gateways.
+    init(isDirect: Bool = true, isInNodes: Bool = false) {
         var plan = Plan(seed: 1)
         (plan.clients, plan.network.tailPerTenThousand, plan.process.heartbeat) = (0, 0, 100)
         plan.http = HTTPPlan()
@@ -26,7 +28,7 @@ final class GatewayScene {
         let world = World(plan)
         self.world = world
         world.startAll()
-        gateways = (0..<2).map { _ in SimulatedGateway(beside: nil, in: world) }
+        gateways = (isInNodes ? world.nodes : [nil, nil]).map { SimulatedGateway(beside: $0, in: world) }
         callers = (0..<2).map { HTTPProcess("caller \($0)", beside: nil, in: world) }
         world.run(for: .seconds(5)) {
             world.checks.committedIndex > .zero && world.nodes.contains { $0.replica?.isLeader == true }

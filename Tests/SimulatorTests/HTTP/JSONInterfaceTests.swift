@@ -154,6 +154,21 @@ final class JSONInterfaceTests: XCTestCase {
         XCTAssertEqual(scene.call("POST acquire", #"{"name": "a", "ttl": "15s"}"#).status, 200)
     }
 
+    func testOnlyTheServerOfANodeStatesARole() {
+        XCTAssertNil(scene.call("GET cluster").field("Leasehold-Role"))
+        let scene = GatewayScene(isInNodes: true)
+        func assertRoles() {
+            let roles = scene.gateways.indices.map { scene.call("GET cluster", at: $0).field("Leasehold-Role") }
+            XCTAssertEqual(roles, scene.world.nodes.map { $0 === scene.leader ? "leader" : "follower" })
+        }
+        assertRoles()
+        let oldLeader = scene.leader
+        scene.world.cut([oldLeader.processIndex], scene.world.nodes.filter { $0 !== oldLeader }.map(\.processIndex))
+        scene.world.run(for: .seconds(8))
+        XCTAssertFalse(scene.leader === oldLeader)
+        assertRoles()
+    }
+
     // MARK: Records and names
 
     func testWriteUnderAClaimNeedsAVersion() {

@@ -6,6 +6,7 @@ import (
 	"net/http/httptrace"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -115,7 +116,6 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		started  int
 		silent   int
 		began    = c.now()
-		first    = c.cluster.preferredEndpoint()
 		count    = len(c.endpoints)
 		failures = make(endpointFailures, count)
 		// The next attempt at a suspect endpoint needs a new connection.
@@ -127,6 +127,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	if end, ok := ctx.Deadline(); ok {
 		r.deadline = c.now() + time.Until(end)
 	}
+	first, moveCount := c.cluster.preferredEndpoint()
 	if r.firstEndpoint != nil {
 		first = *r.firstEndpoint
 	}
@@ -244,7 +245,11 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				if r.allowsEarlyAttempt {
 					c.early.recordAnswer(c.now() - a.sentAt)
 				}
-				c.cluster.prefer(a.endpoint)
+				c.cluster.prefer(a.endpoint, moveCount)
+				isForwarded := a.response != nil && a.response.Header.Get("Leasehold-Role") == "follower"
+				if isForwarded && !strings.HasPrefix(r.path, "renew") && c.search.recordForwarded(c.now()) {
+					go c.findLeader(a.endpoint)
+				}
 				c.endpoints[a.endpoint].isReported.Store(false)
 				r.isAnswered, r.sentAt, r.endpoint = true, a.sentAt, a.endpoint
 				return failure

@@ -35,6 +35,7 @@ type Client struct {
 	cluster     *clusterView
 	survey      survey
 	early       earlyAttempts
+	search      leaderSearch
 	isSearching atomic.Bool
 	// hasReachedNode is set by the first answer of a node, even by an error.
 	hasReachedNode atomic.Bool

@@ -208,7 +208,7 @@ func TestWatchLeavesANodeThatIsCutOff(t *testing.T) {
 			return &fakeReply{status: 200, body: "data: {\"event\": \"granted\", \"position\": \"6\"}\n\n"}
 		})
 		// The node answers another request while the watch pauses.
-		time.AfterFunc(time.Millisecond, func() { client.cluster.prefer(0) })
+		time.AfterFunc(time.Millisecond, func() { client.cluster.prefer(0, 0) })
 		for event, err := range client.Watch(t.Context(), "", "") {
 			expectError(t, err, nil)
 			expect(t, "position", event.Position, "6")

@@ -25,6 +25,7 @@ type clusterView struct {
 	logTime      uint64
 	logTimeUntil instant // when logTime is too old for a new request
 	preferred    int
+	moveCount    int // of the searches that have found the leader
 	highestToken uint64
 	rollback     *Error // final for this cluster, whose tokens soon pass highestToken again
 
@@ -137,16 +138,26 @@ func (v *clusterView) moveIfReplaced(now instant) bool {
 	return true
 }
 
-func (v *clusterView) preferredEndpoint() int {
+func (v *clusterView) preferredEndpoint() (endpoint, moveCount int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.preferred
+	return v.preferred, v.moveCount
 }
 
-func (v *clusterView) prefer(endpoint int) {
+// prefer sends later requests to an endpoint that has answered. A request that began before a move does not undo it.
+func (v *clusterView) prefer(endpoint, moveCountAtStart int) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if moveCountAtStart == v.moveCount {
+		v.preferred = endpoint
+	}
+}
+
+func (v *clusterView) moveToLeader(endpoint int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.preferred = endpoint
+	v.moveCount++
 }
 
 // recordFailure sends later requests to another endpoint.

@@ -54,6 +54,8 @@ type fakeCluster struct {
 	start time.Time
 	// clusters has the nodes that belong to another cluster than 1.
 	clusters map[string]int
+	// roles has the header Leasehold-Role of each node that sends one.
+	roles map[string]string
 	// header has further lines for each response.
 	header    string
 	isDown    atomic.Bool
@@ -183,8 +185,12 @@ func (f *fakeCluster) serve(conn net.Conn, node string) {
 		conn.SetReadDeadline(time.Now().Add(reply.delay))
 		input.Peek(1)
 		conn.SetReadDeadline(time.Time{})
+		header := f.header
+		if role := f.roles[node]; role != "" {
+			header += "Leasehold-Role: " + role + "\r\n"
+		}
 		fmt.Fprintf(conn, "HTTP/1.1 %d -\r\n%sLeasehold-API: 1\r\nLeasehold-Cluster: %032d\r\nLeasehold-Log-Time: 1\r\n"+
-			"ETag: \"8\"\r\nContent-Length: %d\r\n\r\n%s", reply.status, f.header, cmp.Or(f.clusters[node], 1), len(reply.body), reply.body)
+			"ETag: \"8\"\r\nContent-Length: %d\r\n\r\n%s", reply.status, header, cmp.Or(f.clusters[node], 1), len(reply.body), reply.body)
 	}
 }
 

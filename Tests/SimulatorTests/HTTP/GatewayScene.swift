@@ -28,7 +28,9 @@ final class GatewayScene {
         let world = World(plan)
         self.world = world
         world.startAll()
-        gateways = (isInNodes ? world.nodes : [nil, nil]).map { SimulatedGateway(beside: $0, in: world) }
+        gateways = (isInNodes ? world.nodes as [SimulatedNode?] : [nil, nil]).map {
+            SimulatedGateway(beside: $0, in: world)
+        }
         callers = (0..<2).map { HTTPProcess("caller \($0)", beside: nil, in: world) }
         world.run(for: .seconds(5)) {
             world.checks.committedIndex > .zero && world.nodes.contains { $0.replica?.isLeader == true }

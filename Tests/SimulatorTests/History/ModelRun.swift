@@ -147,7 +147,7 @@ struct ModelRun {
             let page = machine.list(prefix: prefix, after: after, limit: limit)
             var bytes: [UInt8] = []
             var encoded: [UInt8] = []
-            var details: [UInt8]?
+            var details: [UInt8] = []
             page.encode(into: &bytes)
             machine.encodeList(
                 prefix: Array(prefix.utf8).span.bytes, after: Array(after.utf8).span.bytes, limit: limit,

@@ -9,6 +9,7 @@ extension LeaseClient {
     ///   - shutdown: Returns when the process is asked to shut down. It must end when it is cancelled.
     ///   - stop: Asks the services to end.
     ///   - services: Runs in a detached task, so that the request to shut down does not reach it before its turn.
+    ///     It therefore inherits no task-local values.
     /// - Throws: What `services` has thrown. The client is closed in any case.
     public func serve(
         shutdownLimit limit: Duration = .seconds(20), until shutdown: @escaping @Sendable () async throws -> Void,

@@ -109,6 +109,7 @@ def shop(stage, cluster, line, programs):
 def test_services_in_any_order_stop_within_a_second(cluster, programs, order):
     leader = Instance(cluster, programs / "shutdown", order)
     wait_for(lambda: leader.said("leads under"), 30, f"start of {order}")
+    assert leader.said("with the logger shutdown"), "the task-local logger reaches the services"
     for waiting in ("standby-first", "standby-last"):
         instance = Instance(cluster, programs / "shutdown", waiting)
         wait_for(lambda: instance.said("leader: "), 30, f"start of {waiting}")

@@ -33,7 +33,11 @@ struct LeaseServices: Service {
     }
 
     func run() async throws {
-        try await client.serve(until: gracefulShutdown, stop: group.triggerGracefulShutdown) { try await group.run() }
+        // The services run in a detached task, which inherits no task-local values.
+        let logger = Logger.current
+        try await client.serve(until: gracefulShutdown, stop: group.triggerGracefulShutdown) {
+            try await withLogger(logger) { _ in try await group.run() }
+        }
     }
 }
 

@@ -17,7 +17,7 @@ func report(_ text: String) { FileHandle.standardOutput.write(Data("\(text)\n".u
 struct Job: Service {
     func run() async throws {
         try await client.lead("cases/shutdown", ttl: .seconds(3)) { leadership in
-            report("leads under token \(leadership.token)")
+            report("leads under token \(leadership.token), with the logger \(Logger.current.label)")
             while true {
                 try leadership.check()
                 try await Task.sleep(for: .milliseconds(100))
@@ -58,7 +58,7 @@ let logger = Logger(label: "shutdown")
 let group = ServiceGroup(
     services: [LeaseServices(services, client: client, logger: logger)], gracefulShutdownSignals: [.sigterm],
     logger: logger)
-do { try await group.run() } catch {
+do { try await withLogger(logger) { _ in try await group.run() } } catch {
     report("the group failed: \(error.localizedDescription)")
     exit(1)
 }

@@ -41,7 +41,7 @@ final class MachineCodecTests: XCTestCase {
         for name in ["a/b", "gone", "never"] {
             var inPlace: [UInt8] = []
             var byValue: [UInt8] = []
-            var details: [UInt8]?
+            var details: [UInt8] = []
             log.machine.encodeLease(named: Array(name.utf8).span.bytes, into: &inPlace, details: &details)
             log.machine.lease(named: name).encode(into: &byValue)
             XCTAssertEqual(inPlace, byValue)

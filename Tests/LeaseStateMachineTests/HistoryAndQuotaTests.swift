@@ -39,7 +39,7 @@ final class HistoryAndQuotaTests: XCTestCase {
         XCTAssertEqual(history(log, "a"), past)
         XCTAssertEqual(history(log, "b"), [])
         var bytes: [UInt8] = []
-        var details: [UInt8]?
+        var details: [UInt8] = []
         log.machine.encodeHistory(ofLeaseNamed: Array("a".utf8).span.bytes, into: &bytes, details: &details)
         var reader = ByteReader(bytes.span.bytes)
         XCTAssertEqual(try reader.uint32(), 2)

@@ -132,7 +132,7 @@ final class QueueTests: XCTestCase {
             log.apply(Command(log.header(member), .acquire(acquire)))
         }
         var bytes: [UInt8] = []
-        var details: [UInt8]?
+        var details: [UInt8] = []
         log.machine.encodeList(prefix: RawSpan(), after: RawSpan(), limit: 10, into: &bytes, details: &details)
         XCTAssertLessThan(bytes.count, Limits.viewBytes + 5_000)
         XCTAssertEqual(log.machine.lease(named: "s").holders.count, 64)

@@ -321,13 +321,13 @@ private struct World {
                 checkToken()
             case .get:
                 ReadMetadata(index: LogIndex(index)).encode(into: &scratch)
-                var details: [UInt8]?
+                var details: [UInt8] = []
                 machine.encodeLease(
                     named: try GetRequest(decoding: request.body).name, into: &scratch, details: &details)
             default:
                 ReadMetadata(index: LogIndex(index)).encode(into: &scratch)
                 let list = try ListRequest(decoding: request.body)
-                var details: [UInt8]?
+                var details: [UInt8] = []
                 machine.encodeList(
                     prefix: list.prefix, after: list.after, limit: list.limit, into: &scratch, details: &details)
             }

@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// What a read reports about a holder beyond its claim. Nodes of version 0.1.0 do not report it.
+/// What a read reports about a holder beyond its claim.
 package struct HolderDetails: Hashable, Sendable {
     /// When the lease was granted, in wall-clock time.
     package var grantedAt: WallTime

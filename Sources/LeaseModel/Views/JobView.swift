@@ -122,7 +122,7 @@ package struct JobView: Hashable, Sendable {
         unrepaired.map { !$0.isEmpty } ?? Self.hasLastRunFailed(success: lastSuccess, failure: lastFailure)
     }
 
-    /// The failed occurrences that keep the job failing. With an older node, that of its last run.
+    /// The failed occurrences that keep the job failing.
     package var unrepairedOccurrences: [String] {
         unrepaired ?? (isFailing ? [lastFailure?.tenure.occurrence].compactMap(\.self) : [])
     }

@@ -8,9 +8,9 @@ extension StateMachine {
     package func lease(named name: String, after claim: ClaimID = ClaimID(0)) -> LeaseView {
         let name = Array(name.utf8)
         var bytes: [UInt8] = []
-        var details: [UInt8]? = []
+        var details: [UInt8] = []
         unsafe encodeLease(named: name.span.bytes, after: claim, into: &bytes, details: &details)
-        bytes += details ?? []
+        bytes += details
         var reader = unsafe ByteReader(bytes.span.bytes)
         do {
             var view = try LeaseView(decoding: &reader)
@@ -54,10 +54,10 @@ extension StateMachine {
     }
 
     /// Appends the encoded ``LeaseView`` of a lease. To read further holders, pass the last claim of the previous view.
-    /// - Parameter details: Unless it is nil, receives the ``HolderDetails`` of each holder.
+    /// - Parameter details: Receives the ``HolderDetails`` of each holder.
     /// - Complexity: O(holders shown + lock-delays), or O(claims of the lease) if an expiration is due.
     package func encodeLease(
-        named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8], details: inout [UInt8]?
+        named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8], details: inout [UInt8]
     ) {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
             bytes.append(shortBytes: name)
@@ -108,11 +108,11 @@ extension StateMachine {
     package func list(prefix: String, after: String = "", limit: Int, maxBytes: Int = 512 << 10) -> LeaseViewPage {
         let (prefix, after) = (Array(prefix.utf8), Array(after.utf8))
         var bytes: [UInt8] = []
-        var details: [UInt8]? = []
+        var details: [UInt8] = []
         unsafe encodeList(
             prefix: prefix.span.bytes, after: after.span.bytes, limit: limit, maxBytes: maxBytes, into: &bytes,
             details: &details)
-        bytes += details ?? []
+        bytes += details
         var reader = unsafe ByteReader(bytes.span.bytes)
         do {
             var page = try LeaseViewPage(decoding: &reader)
@@ -125,12 +125,12 @@ extension StateMachine {
     /// A page ends after `limit` leases or about `maxBytes` of their encoding.
     /// - Complexity: O(size of the page + expired claims skipped).
     /// - Parameter includesIdentities: Appends the identity of each holder and lock-delay, with a two-byte length.
-    /// - Parameter details: Unless it is nil, receives the ``HolderDetails`` of each holder.
+    /// - Parameter details: Receives the ``HolderDetails`` of each holder.
     /// - Returns: How many claims it has examined to find those that have expired.
     @discardableResult
     package func encodeList(
         prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesIdentities: Bool = false,
-        into bytes: inout [UInt8], details: inout [UInt8]?
+        into bytes: inout [UInt8], details: inout [UInt8]
     ) -> Int {
         var identities: [UInt8] = []
         bytes.append(uint64: appliedIndex.rawValue)
@@ -262,7 +262,7 @@ extension StateMachine {
     }
 
     private func encodeLease(
-        _ lease: LeaseSlot, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8], details: inout [UInt8]?
+        _ lease: LeaseSlot, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8], details: inout [UInt8]
     ) -> Int {
         bytes.append(shortBytes: claimStore.name(ofLease: lease))
         let capacityOffset = bytes.count
@@ -284,7 +284,7 @@ extension StateMachine {
             bytes.append(uint32: capacity)
             bytes.append(shortBytes: claimStore.holder(ofClaim: slot))
             bytes.append(shortBytes: claimStore.value(ofClaim: slot))
-            details.modify { self.details(ofHolder: slot).encode(into: &$0) }
+            self.details(ofHolder: slot).encode(into: &details)
             count += 1
         }
         bytes.overwrite(uint32: count, at: countOffset)

@@ -83,15 +83,15 @@ extension StateMachine {
     }
 
     /// Appends the past tenures of a lease: count 4, then each tenure, most recent first.
-    /// - Parameter details: Unless it is nil, receives the ``EndDetails`` of each tenure.
-    package func encodeHistory(ofLeaseNamed name: RawSpan, into bytes: inout [UInt8], details: inout [UInt8]?) {
-        let (start, detailsStart) = (bytes.count, details?.count ?? 0)
+    /// - Parameter details: Receives the ``EndDetails`` of each tenure.
+    package func encodeHistory(ofLeaseNamed name: RawSpan, into bytes: inout [UInt8], details: inout [UInt8]) {
+        let (start, detailsStart) = (bytes.count, details.count)
         bytes.append(uint32: 0)
         var count: UInt32 = 0
         for tenure in history(ofLeaseNamed: name) {
-            guard (bytes.count - start) + ((details?.count ?? 0) - detailsStart) < Limits.historyBytes else { break }
+            guard (bytes.count - start) + (details.count - detailsStart) < Limits.historyBytes else { break }
             tenure.encode(into: &bytes)
-            details.modify { tenure.details.encode(into: &$0) }
+            tenure.details.encode(into: &details)
             count += 1
         }
         bytes.overwrite(uint32: count, at: start)

@@ -53,12 +53,8 @@ extension StateMachine {
 
     /// One page of the jobs whose names begin with `prefix` and come after `after`. A page ends after `limit` jobs or
     /// about `maxBytes` of their encoding.
-    /// - Parameter includesFirstRuns: Whether to list jobs whose first run has not ended. Clients of version 0.1.0
-    ///   expect that every job has a success or a failure.
     /// - Complexity: O(size of the page + log jobs).
-    package func jobPage(
-        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int, includesFirstRuns: Bool = true
-    ) -> JobViewPage {
+    package func jobPage(prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int) -> JobViewPage {
         var (page, bytes) = (JobViewPage(jobs: []), 0)
         guard var cursor = runningJobsCursor(prefix: prefix, after: after) else { return page }
         var nextRun = nextRunningJob(&cursor, prefix: prefix)
@@ -76,14 +72,14 @@ extension StateMachine {
                 if job?.name.lexicographicallyPrecedes(name) == true { break }
                 nextRun = nextRunningJob(&cursor, prefix: prefix)
                 if job?.name == name { return run }
-                if includesFirstRuns { append(view(ofFirstRun: run, named: name)) }
+                append(view(ofFirstRun: run, named: name))
             }
             return nil
         }
 
         jobStore.visit(prefix: prefix, after: after) { job in
             let run = advanceRuns(to: job)
-            if !page.hasMore, includesFirstRuns || job.hasEndedRun { append(view(of: job, running: run)) }
+            if !page.hasMore { append(view(of: job, running: run)) }
             return !page.hasMore
         }
         _ = advanceRuns(to: nil)

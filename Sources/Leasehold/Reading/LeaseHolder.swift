@@ -5,7 +5,7 @@ internal import LeaseholdClientCore
 /// A holder of a lease, as the cluster reported it.
 ///
 /// ``grantedAt``, ``duration``, ``identity``, ``occurrence`` and ``revocation`` are nil in ``HolderChanges`` and
-/// ``LeaseObservation``, and if a node of version 0.1.0 has answered.
+/// ``LeaseObservation``.
 public struct LeaseHolder: Hashable, Sendable {
     /// The label that the holder has chosen (``LeaseClient/Configuration/holder``).
     public let label: String

@@ -124,8 +124,9 @@ extension Replica {
         case .status:
             let units = ReplicaLimits.statusBytes + health.statusTextBytes + machine.pauseCount * Pause.maxEncodedBytes
             guard admit(requester, as: identity, to: .localReads, units: units, isUrgent: true) != nil else { return }
+            // Every version must understand a status, because a restore is refused while an old node answers.
             let details =
-                StatusRequest.wantsDetails(body) ? Self.beginDetails(with: machine.pauses(readableBy: identity)) : nil
+                StatusRequest.wantsDetails(body) ? Self.beginDetails(with: machine.pauses(readableBy: identity)) : []
             respondStatus(to: requester, details: details, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
         case .changeMembers: handleMembershipChange(body, requester, as: identity, now: now)
@@ -181,7 +182,7 @@ extension Replica {
         output.send(to: requester.connection) { header.encodeFrame(body: RawSpan(), into: &$0) }
     }
 
-    private mutating func respondStatus(to requester: Requester, details: [UInt8]?, now: TimeReading) {
+    private mutating func respondStatus(to requester: Requester, details: [UInt8], now: TimeReading) {
         let digest = machine.digest.rawValue
         var protectionStatus = protection.status
         protectionStatus.certificateRemaining = protection.certificateEnds.map { $0 - now.wall }
@@ -214,6 +215,10 @@ extension Refusal {
         Refusal(.notReady, retryAfter: ReplicaLimits.retryDelay, message: "the node is stopping")
     }
     static var unreadable: Refusal { Refusal(.malformed, message: "the request cannot be read") }
+    static var clientTooOld: Refusal {
+        Refusal(
+            .notSupported, scope: .request, message: "this client or gateway is too old for the cluster; upgrade it")
+    }
 }
 
 extension RawSpan {

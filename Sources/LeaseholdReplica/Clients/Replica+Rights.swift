@@ -57,8 +57,8 @@ extension Replica {
         case .rights, .credentials: return machine.administrationError(for: identity)
         case .records(let request):
             return unsafe machine.authorizationError(for: identity, .read, name: Array(request.name.utf8).span.bytes)
-        case .get(let name, _, _), .list(let name, _, _, _, _), .token(_, let name), .history(let name, _),
-            .queue(let name, _), .jobs(let name, _, _, _):
+        case .get(let name, _), .list(let name, _, _, _), .token(_, let name), .history(let name), .queue(let name),
+            .jobs(let name, _, _):
             return unsafe machine.authorizationError(for: identity, .read, name: name.span.bytes)
         }
     }

@@ -6,17 +6,17 @@ internal import Raft
 /// What a read asks for.
 enum ReadQuery: Sendable {
     /// One lease, with the last completion of its work.
-    case get(name: [UInt8], after: ClaimID, wantsDetails: Bool = false)
+    case get(name: [UInt8], after: ClaimID)
     /// A page of leases. With a reader, the page also has the identities of the holders, if it is an administrator.
-    case list(prefix: [UInt8], after: [UInt8], limit: Int, identitiesFor: [UInt8]?, wantsDetails: Bool = false)
+    case list(prefix: [UInt8], after: [UInt8], limit: Int, identitiesFor: [UInt8]?)
     case token(FencingToken, name: [UInt8])
     /// The past holders of a lease.
-    case history(name: [UInt8], wantsDetails: Bool)
-    case queue(name: [UInt8], wantsDetails: Bool)
+    case history(name: [UInt8])
+    case queue(name: [UInt8])
     /// One record, or a page of them.
     indirect case records(RecordsRequest)
     /// A page of scheduled jobs.
-    case jobs(prefix: [UInt8], after: [UInt8], limit: Int, wantsDetails: Bool)
+    case jobs(prefix: [UInt8], after: [UInt8], limit: Int)
     /// The replicated settings, and the quotas for names that this identity may read.
     case settings(reader: [UInt8])
     case members

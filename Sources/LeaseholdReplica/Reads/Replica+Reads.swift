@@ -21,6 +21,7 @@ extension Replica {
             case .invalidName: return refuseInvalidRequest(requester, with: .nameInvalid)
             case .malformed:
                 return refuseRequest(requester, with: .unreadable)
+            case .clientTooOld: return refuseRequest(requester, with: .clientTooOld)
             }
         }
         if isStale { return respondFromOwnState(to: query, from: requester, as: identity, now: now) }
@@ -60,6 +61,8 @@ extension Replica {
 
     private enum ReadRequestError: Error {
         case invalidName, malformed
+        /// The client would take the details of the response for a part of its body.
+        case clientTooOld
     }
 
     private static func decodeRead(
@@ -72,32 +75,28 @@ extension Replica {
         switch operation {
         case .get:
             guard let request = try? GetRequest(decoding: body) else { throw .malformed }
-            let query = ReadQuery.get(
-                name: try checked(request.name), after: request.after, wantsDetails: request.wantsDetails)
-            return (query, request.stale)
+            guard request.wantsDetails else { throw .clientTooOld }
+            return (.get(name: try checked(request.name), after: request.after), request.stale)
         case .list, .jobs:
             guard let request = try? ListRequest(decoding: body) else { throw .malformed }
+            guard request.wantsDetails else { throw .clientTooOld }
             guard request.after.byteCount <= Limits.nameBytes else { throw .invalidName }
             let prefix = request.prefix.byteCount > 0 ? try checked(request.prefix) : []
             if operation == .jobs {
-                return (
-                    .jobs(
-                        prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
-                        wantsDetails: request.wantsDetails), false
-                )
+                return (.jobs(prefix: prefix, after: request.after.copiedBytes, limit: request.limit), false)
             }
             let query = ReadQuery.list(
                 prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
-                identitiesFor: request.wantsIdentities ? identity.copiedBytes : nil, wantsDetails: request.wantsDetails)
+                identitiesFor: request.wantsIdentities ? identity.copiedBytes : nil)
             return (query, request.stale)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { throw .malformed }
             return (.token(request.token, name: try checked(request.name)), false)
         case .history, .queue:
             guard let request = try? HistoryRequest(decoding: body) else { throw .malformed }
+            guard request.wantsDetails else { throw .clientTooOld }
             let name = try checked(request.name)
-            if operation == .queue { return (.queue(name: name, wantsDetails: request.wantsDetails), false) }
-            return (.history(name: name, wantsDetails: request.wantsDetails), false)
+            return (operation == .queue ? .queue(name: name) : .history(name: name), false)
         case .records:
             guard let request = try? RecordsRequest(decoding: body) else { throw .malformed }
             guard request.after.utf8.count <= Limits.nameBytes else { throw .invalidName }
@@ -188,7 +187,7 @@ extension Replica {
         var examinedClaims = 0
         let metadata = ReadMetadata(index: appliedIndex, staleness: staleness)
         let frame: Int
-        var details: [UInt8]?
+        var details: [UInt8] = []
         switch query {
         case .members:
             respondMembers(to: requester)
@@ -197,8 +196,8 @@ extension Replica {
             respondToDeniedRequest(requester, with: error, isOfRead: isOfRead)
             return 0
         case .outcomeWithoutEntry: preconditionFailure("such a read is confirmed, and answered with its identity")
-        case .get(let name, let after, let wantsDetails):
-            if wantsDetails { details = Self.beginDetails(with: unsafe machine.pauses(covering: name.span.bytes)) }
+        case .get(let name, let after):
+            details = Self.beginDetails(with: unsafe machine.pauses(covering: name.span.bytes))
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .lease).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
@@ -207,8 +206,8 @@ extension Replica {
             if let completion = unsafe machine.completion(ofLeaseNamed: name.span.bytes) {
                 completion.encode(into: &output.bytes)
             }
-        case .list(let prefix, let after, let limit, let reader, let wantsDetails):
-            if wantsDetails { details = Self.beginDetails(with: unsafe machine.pauses(overlapping: prefix.span.bytes)) }
+        case .list(let prefix, let after, let limit, let reader):
+            details = Self.beginDetails(with: unsafe machine.pauses(overlapping: prefix.span.bytes))
             frame = responseHeader(for: requester, .page).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             let includesIdentities =
@@ -227,20 +226,18 @@ extension Replica {
             let elapsed = raft.leaderLogTime.map { clock in clock - machine.logTime } ?? .zero
             unsafe machine.validity(of: token, ofLeaseNamed: name.span.bytes).advanced(by: elapsed)
                 .encode(into: &output.bytes)
-        case .history(let name, let wantsDetails):
-            if wantsDetails { details = [] }
+        case .history(let name):
             frame = responseHeader(for: requester, .history).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.encodeHistory(
                 ofLeaseNamed: name.span.bytes, into: &output.bytes, details: &details)
-        case .queue(let name, let wantsDetails):
-            if wantsDetails { details = [] }
+        case .queue(let name):
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .queue).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             let queue = unsafe machine.queue(ofLeaseNamed: name.span.bytes)
             queue.encode(into: &output.bytes)
-            details.modify { queue.encodeDetails(into: &$0) }
+            queue.encodeDetails(into: &details)
         case .records(let request):
             if !request.isPrefix {
                 examinedClaims = unsafe machine.claimCount(ofLeaseNamed: Array(request.name.utf8).span.bytes)
@@ -248,15 +245,15 @@ extension Replica {
             frame = responseHeader(for: requester, .records).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             readRecords(request, isForwarded: isForwarded(requester)).encode(into: &output.bytes)
-        case .jobs(let prefix, let after, let limit, let wantsDetails):
-            if wantsDetails { details = Self.beginDetails(with: unsafe machine.pauses(overlapping: prefix.span.bytes)) }
+        case .jobs(let prefix, let after, let limit):
+            details = Self.beginDetails(with: unsafe machine.pauses(overlapping: prefix.span.bytes))
             frame = responseHeader(for: requester, .jobs).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             let page = unsafe machine.jobPage(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
-                maxBytes: ReplicaLimits.forwardedPageBytes, includesFirstRuns: wantsDetails)
+                maxBytes: ReplicaLimits.forwardedPageBytes)
             page.encode(into: &output.bytes)
-            details.modify { page.encodeDetails(into: &$0) }
+            page.encodeDetails(into: &details)
         case .settings(let reader):
             frame = responseHeader(for: requester, .settings).begin(in: &output.bytes)
             let quotas = machine.quotas.filter { use in

@@ -15,7 +15,7 @@ extension EndNote? {
 }
 
 extension HolderDetails? {
-    /// Writes since when and for what a holder has a lease. The values are null if an older node has answered.
+    /// Writes since when and for what a holder has a lease.
     func writeMembers(to json: inout JSONWriter) {
         json.member("identity", .text(self?.identity ?? ""))
         json.member("occurrence", .text(self?.occurrence ?? ""))

@@ -66,8 +66,8 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
 /// may give a meaning to all its remaining bytes.
 ///
 /// The *details* of a read are what version 0.2.0 has added to it. They can exceed the 64 KiB of optional fields, so they
-/// follow the body, and a field has their size. A node sends them only if the request has asked for them. Clients skip
-/// bytes after the details that they know.
+/// follow the body, and a field has their size. A node refuses a read that does not ask for them, except a status.
+/// Clients skip bytes after the details that they know.
 package struct ResponseHeader: Hashable, Sendable {
     /// The size without any optional field.
     package static let byteCount = 19
@@ -110,8 +110,8 @@ package struct ResponseHeader: Hashable, Sendable {
     }
 
     /// Appends the details to a response whose body is complete, if there are any, and finishes its frame.
-    package static func finish(at start: Int, details: [UInt8]?, in bytes: inout [UInt8]) {
-        if let details {
+    package static func finish(at start: Int, details: [UInt8], in bytes: inout [UInt8]) {
+        if !details.isEmpty {
             var size: [UInt8] = []
             size.append(uint32: UInt32(clamping: details.count))
             bytes.insert(.detailBytes, value: size, intoBlockAt: start + FrameHeader.byteCount + fieldsOffset)

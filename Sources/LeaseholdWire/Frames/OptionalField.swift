@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// The optional fields of a message. Their block begins with its size as u16, and version 0.1.0 skips all of it.
+/// The optional fields of a message. Their block begins with its size as u16.
 ///
 /// A field has a tag, a length of one byte, and its value. A longer value continues in further fields with the same
 /// tag. Fields with an unknown tag are skipped.

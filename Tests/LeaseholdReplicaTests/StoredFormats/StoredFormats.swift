@@ -148,26 +148,28 @@ struct StoredFormats {
     static func reads(of machine: StateMachine) -> [Row] {
         let (lock, ended, group) = (Array("lock".utf8), Array("ended".utf8), Array("group".utf8))
         var (copy, examined) = (machine, 0)
-        var none: [UInt8]?
+        var ignored: [UInt8] = []
         return [
             Row("digest") { $0 = bigEndian(machine.digest.rawValue) },
             Row("leases") {
                 _ = machine.encodeList(
-                    prefix: RawSpan(), after: RawSpan(), limit: 99, includesIdentities: true, into: &$0, details: &none)
+                    prefix: RawSpan(), after: RawSpan(), limit: 99, includesIdentities: true, into: &$0,
+                    details: &ignored)
             },
             Row("queue") { machine.queue(ofLeaseNamed: lock.span.bytes).encode(into: &$0) },
-            Row("history") { machine.encodeHistory(ofLeaseNamed: ended.span.bytes, into: &$0, details: &none) },
+            Row("history") { machine.encodeHistory(ofLeaseNamed: ended.span.bytes, into: &$0, details: &ignored) },
             Row("records") { machine.recordPage(prefix: RawSpan(), after: RawSpan(), limit: 99).encode(into: &$0) },
             Row("jobs") {
-                machine.jobPage(
-                    prefix: RawSpan(), after: RawSpan(), limit: 99, maxBytes: 9_999, includesFirstRuns: false
-                ).encode(into: &$0)
+                // The stored rows have only jobs with an ended run.
+                var page = machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 99, maxBytes: 9_999)
+                page.jobs.removeAll { $0.lastSuccess == nil && $0.lastFailure == nil }
+                page.encode(into: &$0)
             },
             Row("details") { bytes in
-                var (body, details): ([UInt8], [UInt8]?) = ([], [])
+                var (body, details): ([UInt8], [UInt8]) = ([], [])
                 machine.encodeList(prefix: RawSpan(), after: RawSpan(), limit: 99, into: &body, details: &details)
                 machine.encodeHistory(ofLeaseNamed: Array("jobs/many".utf8).span.bytes, into: &body, details: &details)
-                bytes = details ?? []
+                bytes = details
                 machine.queue(ofLeaseNamed: Array("paused/a".utf8).span.bytes).encodeDetails(into: &bytes)
                 machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 99, maxBytes: 9_999).encodeDetails(
                     into: &bytes)

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from harness import first_session, processes
+from harness import cron, first_session, processes
 from harness.command_line import Dev
 from harness.deployment import session, succeed
 from harness.examples import example
@@ -19,8 +19,6 @@ from harness.timing import wait_for
 PATH = session(example("readme-session"))[0].splitlines(keepends=True)[0]
 #: A person reads and types between two commands.
 MINIMUM_TTL_MS = 600_000
-#: All that Debian's cron sets, apart from HOME and the variables of the crontab.
-CRON_ENVIRONMENT = {"LOGNAME": "ana", "PATH": "/usr/bin:/bin", "SHELL": "/bin/sh"}
 
 
 @pytest.fixture
@@ -137,18 +135,12 @@ def test_build_from_source_puts_the_program_on_the_path():
     assert succeed(["bash", "-ec", script], 1400, cwd=TOP).endswith(f"{TOP}/.build/release/leasehold\n")
 
 
-def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
-    *settings, entry = example("job-crontab").splitlines()
-    environment = CRON_ENVIRONMENT | {"HOME": str(home)} | dict(setting.split("=", 1) for setting in settings)
-    assert "127.0.0.1" not in environment["LEASEHOLD_ENDPOINTS"], "each machine would have a cluster of its own"
-    # The cluster of `dev` stands for the three servers.
-    environment |= {"LEASEHOLD_ENDPOINTS": "127.0.0.1:7401", "LEASEHOLD_TLS": ""}
-    command = entry.split(maxsplit=5)[5].replace("/usr/bin/", "leasehold/.build/debug/")
-    command = command.replace("/usr/local/bin/report", "date >>report.log")
-    assert "%" not in command, "cron ends a command at a percent sign"
-    assert shlex.quote(entry.split("  ")[0]) in command, "the line and its flag must have the same schedule"
-    # The occurrence must not end between the two runs.
-    command = command.replace(entry.split("  ")[0], "0 0 29 2 *")
+@pytest.mark.parametrize("crontab", [example("readme-crontab"), example("job-crontab")], ids=["readme", "manual"])
+def test_crontab_runs_its_command_once_in_the_environment_of_cron(home, crontab):
+    """The cluster of `dev` needs no settings. deployment/test_systemd.py uses those of the manual."""
+    environment = cron.ENVIRONMENT | {"HOME": str(home)}
+    command = cron.command_of(crontab).replace("/usr/bin/", "leasehold/.build/debug/")
+    command = re.sub(r"/usr/local/bin/\w+", "date >>report.log", command)
     for _ in range(2):
         # cron would send any output as mail.
         assert processes.run(["/bin/sh", "-c", command], 60, env=environment, cwd=home) == (0, "", "")

@@ -26,6 +26,16 @@ exec env -i "$@"
 """
 _CLOCK_FILE = "/run/clock"
 _MAX_PERIOD = 366 * 86_400
+#: All that Debian's cron sets, apart from HOME and the variables of the crontab.
+ENVIRONMENT = {"LOGNAME": "ana", "PATH": "/usr/bin:/bin", "SHELL": "/bin/sh"}
+
+
+def command_of(crontab):
+    """The command in the last line of a printed crontab. It gets a rare schedule, so that its occurrence outlasts the test."""
+    schedule, command = crontab.splitlines()[-1].split("  ", 1)
+    assert "%" not in command, "cron ends a command at a percent sign"
+    assert f"--schedule '{schedule}'" in command, "the line and its flag must have the same schedule"
+    return command.replace(schedule, "0 0 29 2 *")
 
 
 def unix_time(text):

@@ -11,6 +11,8 @@ from harness import baseline
 from harness.access import new_credential
 from harness.cluster import Cluster
 from harness.gateway import API, Caller, SecureCluster, start_gateway, start_http
+from harness.ports import free_base
+from harness.proxy import HOST, Proxy
 from harness.timing import wait_for
 
 NUMBERS = itertools.count()
@@ -85,6 +87,16 @@ def test_another_identity_on_a_shared_connection_learns_nothing(stage):
     for _ in range(5):
         _, claim, _ = queue_up(proxy)
         assert proxy.ask("POST", API + "renew", claim | {"wait": "100ms"}, **as_other)[1]["error"] == "claim_unknown"
+
+
+def test_clients_behind_nginx_share_one_connection_safely(stage):
+    address = start_http(stage, nodes=1, http_host=HOST).nodes[1].http_address
+    sharing = {"127.0.0.1:7700;": f"{address}; keepalive 1;", "version 1.1;": 'version 1.1; proxy_set_header Connection "";'}
+    proxy = Proxy(stage, "nginx", free_base() + 1, changes=sharing)
+    client, neighbor = proxy.connect(), proxy.connect()
+    wait_for(lambda: not poll_renews(client, neighbor), 30, "a poll that arrives on the connection of the acquire")
+    assert poll_renews(client, before=lambda acquire: queue_up(neighbor)), "after the acquire of another client"
+    wait_for(lambda: check_grant(client, address), 30, "a grant without a renewal")
 
 
 @pytest.mark.nightly

@@ -66,6 +66,8 @@ class Core(Tables):
             attempt.receiver(attempt, outcome, now)
         elif attempt in self.requests.survey.attempts:
             self.requests.survey.handle_outcome(attempt, outcome, now)
+        elif attempt is self.requests.leader_search.attempt:
+            self.requests.leader_search.handle_outcome(attempt, outcome, now)
         elif isinstance(outcome, Response):
             self.requests.handle_response(attempt, outcome, now)
         else:
@@ -187,6 +189,7 @@ class Core(Tables):
         for as long as the cleanups keep ending claims. Only `releases_acquired` ends leases that have no block.
         """
         self._is_closed = True
+        self.requests.leader_search.close(now)
         error = LeaseholdError("stopped", "the client was closed")
         for activity in list(self._activities):
             activity.handle_close(error, releases_acquired, now)

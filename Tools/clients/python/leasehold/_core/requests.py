@@ -15,6 +15,7 @@ from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
 from .early_attempts import EARLY_ANSWER_DELAY, EarlyAttempts
 from .errors import LeaseholdError, error_from_json, pause_error, silence_error, tls_advice, wrong_port_error
 from .instances import Instance, Instances
+from .leader_search import LeaderSearch
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response, format_duration
 from .survey import Survey
 from .timers import Timers
@@ -216,6 +217,8 @@ class RequestTable:
         self.random = random.Random(instances.current.id + instances.current.last_sequence)
         #: The index of the endpoint that gets the next first attempt.
         self.preferred_endpoint = 0
+        self.leader_search = LeaderSearch(len(self.endpoints), self.random, effects, self._move_to_leader)
+        self._moved_to_leader_at = -math.inf
         self._instances = instances
         self._effects = effects
         self._requests: dict[Request, None] = {}
@@ -236,7 +239,7 @@ class RequestTable:
     @property
     def next_timer(self) -> float:
         """When `handle_timers` is due."""
-        return min(self._timers.earliest, self._finishing.earliest, self.survey.ends_at)
+        return min(self._timers.earliest, self._finishing.earliest, self.survey.ends_at, self.leader_search.gives_up_at)
 
     def submit(self, request: Request) -> Request:
         """Adds a request. The next `handle_timers` starts its first attempt, unless its lane is full."""
@@ -293,6 +296,8 @@ class RequestTable:
         """Starts the attempts that are due, and ends the requests whose time has passed."""
         if now >= self.survey.ends_at:
             self.survey.finish(now)
+        if now >= self.leader_search.gives_up_at:
+            self.leader_search.ask_next_endpoint(now)
         for attempt in self._finishing.take_due(now):
             self._close(attempt)
         # The end of one request can start the next in its lane.
@@ -411,10 +416,20 @@ class RequestTable:
     def _allows_early_attempt(self, request: Request) -> bool:
         return request.allows_early_attempt and not self._has_lone_endpoint and not self._needs_survey(request)
 
-    def _record_answer(self, request: Request, attempt: Attempt, now: float) -> None:
+    def _record_answer(self, request: Request, attempt: Attempt, response: Response, now: float) -> None:
         self._let_sent_attempts_finish(request, now)
         if self._allows_early_attempt(request):
             self._early.record_answer(now - attempt.started_at)
+        # The answer to a request that began before a move to the leader must not undo the move.
+        if request.first_attempt_at > self._moved_to_leader_at:
+            self.preferred_endpoint = attempt.endpoint
+        is_forwarded = response.fields.get("leasehold-role") == "follower"
+        if is_forwarded and self.cluster.id and not request.path.startswith("renew"):
+            self.leader_search.record_forwarded(attempt.endpoint, self.cluster.id, now)
+
+    def _move_to_leader(self, endpoint: int, now: float) -> None:
+        self.preferred_endpoint = endpoint
+        self._moved_to_leader_at = now
 
     def _let_sent_attempts_finish(self, request: Request, now: float) -> None:
         """Closing the connection of such an attempt would cost a slow node another handshake."""
@@ -543,10 +558,9 @@ class RequestTable:
             if will_pause and not request.may_take_effect:
                 self._record_failure(request, attempt.endpoint, error, now)
                 return self._give_up(request, error, now)
-            return self._handle_error(request, attempt, error, response.status, now)
-        self.preferred_endpoint = attempt.endpoint
+            return self._handle_error(request, attempt, error, response, now)
         request.errors.pop(attempt.endpoint, None)
-        self._record_answer(request, attempt, now)
+        self._record_answer(request, attempt, response, now)
         if self._needs_survey(request):
             self._abort_attempts(request)
             request.last_endpoint = None
@@ -564,7 +578,10 @@ class RequestTable:
             self._next_warning_at = now + _WARNING_INTERVAL
             self._effects.append(Notice(re.sub("[^ -~]", "?", text[:_MAX_WARNING_LENGTH])))
 
-    def _handle_error(self, request: Request, attempt: Attempt, error: LeaseholdError, status: int, now: float) -> None:
+    def _handle_error(
+        self, request: Request, attempt: Attempt, error: LeaseholdError, response: Response, now: float
+    ) -> None:
+        status = response.status
         endpoint = self.endpoints[attempt.endpoint]
         # The advice of the node is for callers that write their requests by hand.
         if error.code in ("unreachable", "outcome_unknown"):
@@ -579,8 +596,7 @@ class RequestTable:
             if not request.is_renumbered and (is_unused or request.is_repeatable):
                 return self._renumber(request, is_unused, now)
         if _is_conclusive(error, status):
-            self._record_answer(request, attempt, now)
-            self.preferred_endpoint = attempt.endpoint
+            self._record_answer(request, attempt, response, now)
             self._complete(request, Result(None, error, attempt.started_at), now)
         elif not _is_from_every_node(error, status):
             # A load balancer may have led all pools to one node. One new connection in each round finds another.

@@ -70,6 +70,7 @@ export class ClusterView {
   rollback: LeaseholdError | undefined;
   readonly #endpointCount: number;
   #logTimeSeenAt = -Infinity;
+  #movedToLeaderAt = -Infinity;
   #other: OtherCluster | undefined;
 
   constructor(endpointCount: number) {
@@ -113,6 +114,16 @@ export class ClusterView {
     }
     if (this.rollback) throw this.rollback;
     if (token > (this.mark?.token ?? 0n)) this.mark = { cluster, token };
+  }
+
+  /** Sends later requests to an endpoint that has answered. A request that began before a move does not undo it. */
+  prefer(endpoint: number, requestStartedAt: number): void {
+    if (requestStartedAt > this.#movedToLeaderAt) this.preferred = endpoint;
+  }
+
+  moveToLeader(endpoint: number, now: number): void {
+    this.preferred = endpoint;
+    this.#movedToLeaderAt = now;
   }
 
   recordFailure(endpoint: number): void {

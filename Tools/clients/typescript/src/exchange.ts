@@ -5,6 +5,7 @@ import { EARLY_ANSWER_DELAY_MS, type EarlyAttempts } from "./early-attempts.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { type Failure, Failures, kindOf, pauseError, silenceError, UnreachableError } from "./failures.js";
+import type { LeaderSearch } from "./leader-search.js";
 import { backoff, classify, messageOf, retryAfterMs, silenceBackoff } from "./policy.js";
 import { tlsAdvice } from "./settings.js";
 import { doNothing, onAbort } from "./signals.js";
@@ -25,6 +26,7 @@ export interface Network {
   readonly cluster: ClusterView;
   readonly earlyAttempts: EarlyAttempts;
   readonly endpoints: readonly Endpoint[];
+  readonly leaderSearch: LeaderSearch;
   /** Gets the text of each `Leasehold-Warning`. */
   onNodeWarning(text: string): void;
 }
@@ -140,9 +142,13 @@ export class Exchange<T> {
     this.#schedule(at, () => (earlyAttempts.spend() ? this.#startAttempt(true) : this.#schedule(usualAt)));
   }
 
-  #recordAnswer({ sentAt }: Flight): void {
-    const { clock, earlyAttempts } = this.#network;
-    if (this.#options.allowsEarlyAttempt) earlyAttempts.recordAnswer(clock.now() - sentAt);
+  #recordAnswer({ index, sentAt }: Flight, { headers }: Response): void {
+    const { clock, cluster, earlyAttempts, leaderSearch } = this.#network;
+    const now = clock.now();
+    if (this.#options.allowsEarlyAttempt) earlyAttempts.recordAnswer(now - sentAt);
+    const isForwarded = headers["leasehold-role"] === "follower";
+    const isRenewal = this.#options.patienceMs !== undefined;
+    if (isForwarded && !isRenewal && cluster.id) leaderSearch.recordForwarded(index, cluster.id, now);
   }
 
   #startAttempt(isEarly = false): void {
@@ -292,8 +298,8 @@ export class Exchange<T> {
         const value = this.#options.parse(response);
         this.#letSentAttemptsFinish();
         this.#finish();
-        this.#recordAnswer(flight);
-        cluster.preferred = flight.index;
+        this.#recordAnswer(flight, response);
+        cluster.prefer(flight.index, this.#startedAt);
         this.#resolve({ value, sentAt: flight.sentAt, endpoint: flight.index, cluster: cluster.id });
         return;
       }
@@ -308,10 +314,10 @@ export class Exchange<T> {
       this.#fail(error);
       return;
     }
-    this.#handleError(flight, error, status);
+    this.#handleError(flight, response, error, status);
   }
 
-  #handleError(flight: Flight, error: LeaseholdError, status: number): void {
+  #handleError(flight: Flight, response: Response, error: LeaseholdError, status: number): void {
     const kind = classify(error, status);
     if (kind === "conclusive" || kind === "final") {
       this.#record(flight, error);
@@ -319,10 +325,10 @@ export class Exchange<T> {
       this.#fail(error);
       if (kind === "conclusive") {
         this.mayTakeEffect = false;
-        this.#recordAnswer(flight);
+        this.#recordAnswer(flight, response);
       }
       if (error.code === "request_expired") this.#network.cluster.recordFailure(flight.index);
-      else this.#network.cluster.preferred = flight.index;
+      else this.#network.cluster.prefer(flight.index, this.#startedAt);
       return;
     }
     // A new connection may have a newer certificate.

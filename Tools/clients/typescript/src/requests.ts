@@ -6,6 +6,7 @@ import { LeaseholdError } from "./errors.js";
 import { type Answer, Exchange, type ExchangeOptions, type Network } from "./exchange.js";
 import { Instance } from "./instance.js";
 import { Lane } from "./lane.js";
+import { LeaderSearch } from "./leader-search.js";
 import { codeOf, messageOf } from "./policy.js";
 import { doNothing } from "./signals.js";
 import { Survey } from "./survey.js";
@@ -58,6 +59,7 @@ export class Requests implements Network {
   readonly cluster: ClusterView;
   readonly earlyAttempts = new EarlyAttempts();
   readonly endpoints: readonly Endpoint[];
+  readonly leaderSearch: LeaderSearch;
   readonly timeoutMs: number;
   /** Whether the client may move to a cluster that has replaced its own. */
   mayChangeCluster = () => true;
@@ -74,6 +76,7 @@ export class Requests implements Network {
     this.clock = clock;
     this.cluster = new ClusterView(endpoints.length);
     this.#survey = new Survey(clock, this.cluster, endpoints);
+    this.leaderSearch = new LeaderSearch(clock, this.cluster, endpoints, () => this.#checkUsable());
     this.endpoints = endpoints;
     this.timeoutMs = timeoutMs;
     this.#lanes = { calls: new Lane(clock, LANE_WIDTH), cleanup: new Lane(clock, LANE_WIDTH) };
@@ -106,6 +109,11 @@ export class Requests implements Network {
   close(): void {
     this.#isClosed = true;
     for (const endpoint of this.endpoints) endpoint.close();
+  }
+
+  #checkUsable(): void {
+    if (this.#isClosed) throw new LeaseholdError("stopped", "the client was closed");
+    this.checkEndpoints();
   }
 
   async #findLeader(options: ProbeOptions): Promise<ClusterReport> {
@@ -175,8 +183,7 @@ export class Requests implements Network {
     identify?: (headers: Record<string, string>) => void,
   ): Exchange<T> {
     const message = (isFirst: boolean): Message => {
-      if (this.#isClosed) throw new LeaseholdError("stopped", "the client was closed");
-      this.checkEndpoints();
+      this.#checkUsable();
       if (cluster && cluster !== this.cluster.id) {
         throw new LeaseholdError("wrong_cluster", "the cluster of the lease was replaced");
       }

@@ -84,7 +84,7 @@ export function healthy({ path, body }) {
 /**
  * Returns a session with fake endpoints. `answer` gets each attempt except probes, and `sent` lists them. `closed` lists
  * the nodes whose idle connections were closed, and `surveyed` those that a survey has asked. `clusterAt` changes the
- * answer of a node to a probe.
+ * answer of a node to a probe, and gets its headers.
  */
 export function fakeSession(answer = healthy, { nodes = [0, 1, 2], clusterAt = () => ({}), ...options } = {}) {
   const clock = new FakeClock();
@@ -104,13 +104,17 @@ export function fakeSession(answer = healthy, { nodes = [0, 1, 2], clusterAt = (
       const attempt = { node, path, headers, body: typeof body === "string" && JSON.parse(body), at: clock.now() };
       if (path !== "cluster") sent.push(attempt);
       const report = (keys) => (keys === SILENT || keys === REFUSED ? keys : { cluster: "c1", log_time: "7", ...keys });
-      const result = path === "cluster" ? report(clusterAt(node)) : answer(attempt);
-      const response = Promise.resolve(result).then((value) => {
+      const result = path === "cluster" ? report(clusterAt(node, headers)) : answer(attempt);
+      let abort;
+      const aborted = new Promise((_, reject) => {
+        abort = () => reject(new UnreachableError("connection", "aborted"));
+      });
+      const response = Promise.race([result, aborted]).then((value) => {
         if (value === REFUSED) throw new UnreachableError("refused", "refused");
         const { status = 200, headers = {}, stream, ...json } = value;
         return { status, headers, stream, body: Buffer.from(JSON.stringify(json)) };
       });
-      return { isSent: result !== REFUSED, isReused: false, response, abort() {} };
+      return { isSent: result !== REFUSED, isReused: false, response, abort };
     },
   }));
   const warnings = [];

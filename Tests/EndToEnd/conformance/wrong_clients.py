@@ -1,6 +1,7 @@
 """Planted bugs in the Python library. Each breaks one rule, and one test must catch it."""
 
 from conformance.wrong_clients_for_added_time import WRONG_CLIENTS_FOR_ADDED_TIME
+from conformance.wrong_clients_for_busy_clients import WRONG_CLIENTS_FOR_BUSY_CLIENTS
 from conformance.wrong_clients_for_causes import WRONG_CLIENTS_FOR_CAUSES
 from conformance.wrong_clients_for_lone_endpoints import WRONG_CLIENTS_FOR_LONE_ENDPOINTS
 from conformance.wrong_clients_for_waiters import WRONG_CLIENTS_FOR_WAITERS
@@ -639,6 +640,7 @@ WRONG_CLIENTS = [
         case="key_reused",
     ),
     *WRONG_CLIENTS_FOR_ADDED_TIME,
+    *WRONG_CLIENTS_FOR_BUSY_CLIENTS,
     *WRONG_CLIENTS_FOR_CAUSES,
     *WRONG_CLIENTS_FOR_LONE_ENDPOINTS,
     *WRONG_CLIENTS_FOR_WAITERS,

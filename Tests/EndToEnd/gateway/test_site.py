@@ -30,6 +30,21 @@ SEARCHES = {
     "unit test mock": "clients/libraries.html",
     "max value size": "reference/limits.html",
 }
+#: The same for phrases and whole questions, whose short words must not decide.
+QUESTIONS = {
+    "acquire a lock": "use/locks.html",
+    "take a backup": "operate/backup-and-restore.html",
+    "upgrade a cluster": "operate/upgrading.html",
+    "run a job": "use/scheduled-jobs.html",
+    "How do I elect a leader?": "use/leader-election.html",
+    "How do I restore a backup?": "operate/backup-and-restore.html",
+    "How can I replace a lost disk?": "operate/declared-nodes.html",
+    "What is a fencing token?": "use/fencing.html",
+    "Why did I lose my lease?": "operate/troubleshooting.html",
+    "How do I renew a certificate?": "deploy/certificates.html",
+    "how to add a node": "operate/declared-nodes.html",
+    "How do I build a portable binary?": "installation.html",
+}
 #: For each library, the pages to open from its reference, and words that the last one must show.
 REFERENCES = {
     "Python": ([], ["Holds a lease during a", "The label that the holder has chosen"]),
@@ -69,8 +84,14 @@ def first_result(page, words):
     return page.locator(".md-search-result__link").first.get_attribute("href")
 
 
-def test_search_finds_the_right_page_first(site, page):
-    assert {words: first_result(page, words).removeprefix(site).split("?")[0] for words in SEARCHES} == SEARCHES
+@pytest.mark.parametrize("searches", [SEARCHES, QUESTIONS], ids=["keywords", "questions"])
+def test_search_finds_the_right_page_first(site, page, searches):
+    assert {words: first_result(page, words).removeprefix(site).split("?")[0] for words in searches} == searches
+
+
+def test_search_keeps_the_short_words_of_a_flag_and_of_an_unfinished_word(page):
+    assert "+for" in page.evaluate("rewriteQuery('what is --once-for')")
+    assert page.evaluate("rewriteQuery('do')") == "do"
 
 
 @pytest.mark.parametrize("language", REFERENCES)

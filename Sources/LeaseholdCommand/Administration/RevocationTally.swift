@@ -1,7 +1,7 @@
 package import LeaseModel
 package import LeaseholdBase
 
-/// The answers to one `revoke`, and what the operator must be told about them.
+/// The answers to one `revoke`, and the summary that the command prints.
 package struct RevocationTally: Sendable {
     /// A wait up to this length is ordinary, and no reason to risk two holders.
     private static var ordinaryWait: Nanoseconds { .seconds(30) }

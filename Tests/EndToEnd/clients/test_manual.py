@@ -194,12 +194,51 @@ def test_standby_takes_over_with_a_higher_token(starters, line, ending):
     assert not holders(line, "jobs/scheduler")
 
 
+@runs("first-lock")
+def test_first_example_of_a_language_works_under_a_lock(start, line):
+    assert re.fullmatch(r"working with token \d+\n", start().result())
+    assert line.value(None, "list") == []
+
+
+@runs("leader-version", "leader-version-reset")
+def test_old_version_leads_again_only_after_a_reset(starters, stage, cluster, line):
+    start_new, reset = starters
+
+    def start_old():
+        source = example("leader-version").replace("VERSION = 2", "VERSION = 1")
+        return Program(manual.build("python", source, None, stage.binary), stage, cluster)
+
+    def stop(leader):
+        leader.process.send_signal(signal.SIGINT)
+        leader.process.wait(TIMEOUT)
+
+    def queue(start, waiters):
+        standby = start()
+        wait_for(lambda: line.value(None, "get", "jobs/indexer")["waiter_count"] == waiters, TIMEOUT, "the standby")
+        return standby
+
+    first = start_old()
+    first.wait_for("leading as version 1")
+    second, old, third = queue(start_new, 1), queue(start_old, 2), queue(start_new, 3)
+    stop(first)
+    second.wait_for("leading as version 2")
+    stop(second)
+    third.wait_for("leading as version 2")
+    assert old.result() == ""
+
+    assert "held" in reset().result(status=75)
+    stop(third)
+    assert start_old().result() == ""
+    reset().result()
+    start_old().wait_for("leading as version 1")
+
+
 @runs("leader-systemd")
 def test_command_of_the_unit_waits_for_its_lease(start, line):
-    claim = line.value(None, "acquire", "services/mailer", "--ttl", "10m")["claim"]
+    claim = line.value(None, "acquire", "jobs/mailer", "--ttl", "10m")["claim"]
     standby = start()
-    await_waiter(line, "services/mailer")
-    line.value(None, "release", "services/mailer", "--claim", claim)
+    await_waiter(line, "jobs/mailer")
+    line.value(None, "release", "jobs/mailer", "--claim", claim)
     assert standby.result().endswith("mailer\n")
 
 
@@ -218,7 +257,7 @@ def test_command_of_a_crontab_runs_once_for_each_day(starters, line):
         output = start().result() + start().result()
         # The day can end between the runs.
         assert output == "report\n" * len(line.value(None, "job", "list")[0]["done"])
-        line.value(None, "job", "forget", "cron/report")
+        line.value(None, "job", "forget", "jobs/report")
 
 
 @runs("partitions", "partitions-show")

@@ -49,13 +49,20 @@ def test_early_scheduler_is_tolerated_without_a_firing_time(line):
     assert runs == ["2021-02-02T09:00Z", "2021-02-02T10:00Z"]
 
 
-def test_forgetting_a_job_makes_it_safe_to_add_its_firing_time(line):
-    """The upgrade step of the changelog. Version 0.1.0 named a run without these flags after its date in UTC."""
-    zone = "America/New_York"
-    flags = ["--once-per", "day", "--at", "19:00", "--zone", zone]
-    for job in ("upgrade/kept", "upgrade/forgotten"):
-        assert fire(line, job, ["--once-for", "2021-02-02"], "2021-02-01 19:00:01", zone)
-    line.value(None, "job", "forget", "upgrade/forgotten")
-    assert fire(line, "upgrade/kept", flags, "2021-02-02 19:00:01", zone) is None, "the step is not needed"
-    runs = [fire(line, "upgrade/forgotten", flags, f"2021-02-{day} 19:00:01", zone) for day in ("02", "02", "03")]
+@pytest.mark.parametrize(
+    ("at", "zone", "date_in_utc", "is_skipped"),
+    [("19:00", "America/New_York", "2021-02-02", True), ("03:00", "Europe/Berlin", "2021-02-01", False)],
+    ids=["same_name", "other_name"],
+)
+def test_job_must_be_forgotten_only_if_its_next_run_has_the_name_of_its_last_success(line, at, zone, date_in_utc, is_skipped):
+    """The rule of "Change a schedule". Before the change, the runs were named after their dates in UTC."""
+    flags = ["--once-per", "day", "--at", at, "--zone", zone]
+    kept, forgotten = f"{zone}/kept", f"{zone}/forgotten"
+    for job in (kept, forgotten):
+        assert fire(line, job, ["--once-for", date_in_utc], f"2021-02-01 {at}:01", zone)
+    assert ("for 2021-02-02" in line.table("job", "list", kept)) == is_skipped
+    assert fire(line, kept, flags, f"2021-02-02 {at}:01", zone) == (None if is_skipped else "2021-02-02")
+
+    line.value(None, "job", "forget", forgotten)
+    runs = [fire(line, forgotten, flags, f"2021-02-{day} {at}:01", zone) for day in ("02", "02", "03")]
     assert runs == ["2021-02-02", None, "2021-02-03"]

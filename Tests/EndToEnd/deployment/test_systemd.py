@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 
-from harness import manual, processes
+from harness import cron, manual, processes
 from harness.certificates import AUTHORITY, issue, signer
 from harness.deployment import DebianMachine, build_packages, debian_root, session, succeed
 from harness.examples import example
@@ -194,7 +194,7 @@ def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machine
         wait_until_ready(machine)
     for machine in machines:
         old, settings = machine.service("MainPID"), machine.path(CONFIGURATION).read_text()
-        install(machine, newer, example("upgrade"))
+        install(machine, newer, example("upgrade-check") + example("upgrade"))
         assert machine.service("MainPID") not in ("0", old), "the upgrade did not restart the node"
         assert machine.path(CONFIGURATION).read_text() == settings
 
@@ -211,6 +211,45 @@ def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machine
     assert [entry["token"] for entry in operator.json("get kept")["holders"]] == [before["token"]]
     operator.shell("touch done")
     assert holder.wait(60) == 0
+
+
+def prepare_application(machine, operator, program, script):
+    """Gives a machine the worker's certificate as the guide describes, and a script in place of the reader's program."""
+    operator.copy(f"scp -r certs/client-worker root@{NAMES[machine.address]}:/etc/leasehold", [machine])
+    machine.path(program).write_text(f"#!/bin/sh\n{script}\n")
+    machine.shell(f"chmod 755 {program}; useradd ana; chown -R ana /etc/leasehold/client-worker")
+
+
+def test_crontab_runs_its_job_on_one_machine(machines, operator):
+    """The machines have Debian's cron, because logrotate depends on it."""
+    crontab = example("job-crontab")
+    entry = f"* * * * *  {cron.command_of(crontab)} >>/tmp/mail 2>&1; echo $? >>/tmp/status"
+    for machine in machines:
+        prepare_application(machine, operator, "/usr/local/bin/report", "echo report")
+        machine.path("/root/crontab").write_text("\n".join([*crontab.splitlines()[:-1], entry, ""]))
+        machine.shell("crontab -u ana crontab")
+    for machine in machines:
+        statuses = wait_for(lambda: machine.run("cat /tmp/status")[1], 150, "a run of cron", 1)
+        assert set(statuses.split()) == {"0"}, machine.path("/tmp/mail").read_text()
+    assert "".join(machine.path("/tmp/mail").read_text() for machine in machines) == "report\n"
+
+
+def test_unit_runs_its_command_on_one_machine_and_returns_as_a_standby(machines, operator):
+    def waiters():
+        return operator.json("get jobs/mailer")["waiter_count"]
+
+    first, second = machines[:2]
+    for machine in first, second:
+        prepare_application(machine, operator, "/usr/local/bin/mailer", "touch /tmp/leading; exec sleep 600")
+        machine.path("/etc/systemd/system/mailer.service").write_text(example("leader-systemd"))
+    first.shell("systemctl start mailer")
+    wait_for(first.path("/tmp/leading").exists, 60, "the first leader", 0.2)
+    second.shell("systemctl start mailer")
+    wait_for(waiters, 60, "the standby", 0.2)
+    assert not second.path("/tmp/leading").exists()
+    operator.shell("leasehold revoke jobs/mailer")
+    wait_for(second.path("/tmp/leading").exists, 60, "the second leader", 0.2)
+    wait_for(waiters, 60, "the return of the first leader", 0.2)
 
 
 def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
@@ -256,7 +295,7 @@ def test_reload_loads_a_new_certificate_in_the_same_process(machines, operator):
 def test_mistake_in_the_file_fails_reload_and_upgrade_and_the_node_keeps_running(machines, deb):
     machine, pid = machines[0], machines[0].service("MainPID")
     machine.shell(f"echo 'backupdir = x' >>{CONFIGURATION}")
-    for command in ("systemctl reload leasehold", f"dpkg --install {deb.name}"):
+    for command in (example("upgrade-check"), "systemctl reload leasehold", f"dpkg --install {deb.name}"):
         assert machine.run(command)[0] != 0
         assert (machine.service("MainPID"), machine.service("ActiveState")) == (pid, "active")
     wait_for(lambda: "backupdir" in machine.shell(f"leasehold status --config {CONFIGURATION} || true"), 30, "the problem", 0.5)

@@ -17,8 +17,8 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold run cron/report --schedule '0 3 * * *' --zone UTC -- true
-            leasehold job list cron/
+            leasehold run jobs/report --schedule '0 3 * * *' --zone UTC -- true
+            leasehold job list jobs/
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let prefix = arguments.positionals.first ?? ""
@@ -65,8 +65,8 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold run cron/retired --schedule '0 3 * * *' --zone UTC -- true
-            leasehold job forget cron/retired
+            leasehold run jobs/retired --schedule '0 3 * * *' --zone UTC -- true
+            leasehold job forget jobs/retired
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]

@@ -52,7 +52,7 @@ extension Subcommand {
             their runs if it succeeds. The command must tolerate a second run, because an
             outage can keep its success from being recorded.
 
-              0 3 * * *  /usr/bin/leasehold run cron/report --schedule '0 3 * * *' --zone UTC -- report
+              0 3 * * *  /usr/bin/leasehold run jobs/report --schedule '0 3 * * *' --zone UTC -- report
 
             Exits with the status of the command, or with 75 if the lease was not granted,
             79 if it was lost, and 124 after --max-hold.

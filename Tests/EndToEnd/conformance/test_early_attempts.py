@@ -83,5 +83,6 @@ def test_rule05_early_attempts_have_a_budget(lab):
     for call in calls:
         call.result()
     # No usual attempt starts within a second. A busy machine can only lower the count.
-    early = sum(request.time < began + 0.95 for request in proxy.requests[count:]) - len(calls)
+    attempts = [request for request in proxy.requests[count:] if request.mentions(lab.name)]
+    early = sum(request.time < began + 0.95 for request in attempts) - len(calls)
     assert early <= 10, f"{early} early attempts exceed the budget"

@@ -105,7 +105,7 @@ struct APICall: HTTPCall {
         switch (request, answer) {
         case (.cluster, .status(let status)):
             let outage = status.leader == nil ? core.outage : nil
-            return HTTPResponse(
+            var response = HTTPResponse(
                 .object([
                     ("cluster", .string(core.clusterID.description)),
                     ("log_time", .decimalString(core.newestLogTime.rawValue)),
@@ -113,6 +113,8 @@ struct APICall: HTTPCall {
                     ("predecessor", core.predecessorJSON),
                     ("outage", .nullable(outage.map { .string($0.message) })),
                 ]))
+            response.reportsNoLeader = status.leader == nil
+            return response
         case (.records(let read), .records(let found)): return try response(to: read, found.page)
         case (.writeRecord(let write), .outcome(.recordWritten(let version, _, _))):
             var response = HTTPResponse(.recordWritten(write.name, version: version))

@@ -126,7 +126,8 @@ extension GatewayCore {
         response.addClusterFields(of: &driver[client])
         // A busy library looks for the leader among its endpoints. A separate gateway has no role, so its callers stay.
         if settings.isInNode {
-            response.fields.append(("Leasehold-Role", driver[client].isFirstNodeLeader ? "leader" : "follower"))
+            let isLeader = driver[client].isFirstNodeLeader && !response.reportsNoLeader
+            response.fields.append(("Leasehold-Role", isLeader ? "leader" : "follower"))
         }
         // Do not pass on a warning for the gateway's own client. It concerns the gateway's identity, not the caller's.
         if let warning = connections[id.slot].warning ?? (client == Self.ownClient ? nil : driver[client].warning) {

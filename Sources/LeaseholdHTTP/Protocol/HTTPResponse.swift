@@ -15,6 +15,8 @@ package struct HTTPResponse: Sendable {
 
     /// Further fields of the header. Their values come from this program, never from a client.
     package var fields: [(name: String, value: String)] = []
+    /// Whether the body says that the node knows no leader. The client may not have noticed yet that its leader has stepped down.
+    var reportsNoLeader = false
 
     package static let plainText = "text/plain; charset=utf-8"
 

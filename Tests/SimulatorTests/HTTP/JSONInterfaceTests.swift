@@ -1,4 +1,5 @@
 import LeaseholdBase
+import LeaseholdReplica
 import TestSupport
 import XCTest
 
@@ -164,6 +165,9 @@ final class JSONInterfaceTests: XCTestCase {
         assertRoles()
         let oldLeader = scene.leader
         scene.world.cut([oldLeader.processIndex], scene.world.nodes.filter { $0 !== oldLeader }.map(\.processIndex))
+        scene.world.run(for: .seconds(5)) { oldLeader.replica?.isLeader == false }
+        let oldGateway = scene.world.nodes.firstIndex { $0 === oldLeader } ?? 0
+        XCTAssertEqual(scene.call("GET cluster", at: oldGateway).field("Leasehold-Role"), "follower")
         scene.world.run(for: .seconds(8))
         XCTAssertFalse(scene.leader === oldLeader)
         assertRoles()

@@ -41,7 +41,7 @@ func (s *leaderSearch) recordForwarded(now instant) bool {
 func (c *Client) findLeader(follower int) {
 	for step := 1; step < len(c.endpoints); step++ {
 		index := (follower + step) % len(c.endpoints)
-		ctx, cancel := context.WithTimeout(c.running, maxSilence)
+		ctx, cancel := context.WithTimeout(c.open, maxSilence)
 		resp, failure := c.endpoints[index].open(ctx, c.nextMessage(clusterRequest(), true))
 		if failure == nil {
 			_, failure = c.endpoints[index].read(resp)

@@ -99,8 +99,8 @@ package struct JobView: Hashable, Sendable {
     /// The log time until the job is overdue. Zero or negative if it is. Zero without a period.
     package var overdueIn: Nanoseconds
     package var running: RunningJob?
-    /// The failed occurrences that keep the job failing, oldest first. Nil if the node has not sent them.
-    package var unrepaired: [String]?
+    /// The failed occurrences that keep the job failing, oldest first.
+    package var unrepaired: [String] = []
     package var nextRun: NextRunView?
     /// Whether the job fails only because of one failure, whose first retry is running. That raises no alert.
     package var isInFirstRetry = false
@@ -117,20 +117,8 @@ package struct JobView: Hashable, Sendable {
 
     package var isMissed: Bool { nextRun?.isMissed == true }
 
-    /// Whether a failure is not repaired yet. Nodes that do not report that judge a job by its last run.
-    package var isFailing: Bool {
-        unrepaired.map { !$0.isEmpty } ?? Self.hasLastRunFailed(success: lastSuccess, failure: lastFailure)
-    }
-
-    /// The failed occurrences that keep the job failing.
-    package var unrepairedOccurrences: [String] {
-        unrepaired ?? (isFailing ? [lastFailure?.tenure.occurrence].compactMap(\.self) : [])
-    }
-
-    package static func hasLastRunFailed(success: JobRun?, failure: JobRun?) -> Bool {
-        guard let failure else { return false }
-        return success.map { $0.tenure.token < failure.tenure.token } ?? true
-    }
+    /// Whether a failure is not repaired yet.
+    package var isFailing: Bool { !unrepaired.isEmpty }
 
     /// The size of the encoded job with its details, in bytes.
     package var encodedByteCount: Int {
@@ -163,7 +151,7 @@ package struct JobView: Hashable, Sendable {
     fileprivate func encodeDetails(into bytes: inout [UInt8]) {
         lastSuccess?.details.encode(into: &bytes)
         lastFailure?.details.encode(into: &bytes)
-        bytes.append(occurrences: unrepaired ?? [])
+        bytes.append(occurrences: unrepaired)
         bytes.append(running == nil ? 0 : 1)
         running?.encode(into: &bytes)
     }

@@ -17,7 +17,8 @@ extension Job {
     /// The failed occurrences that keep the job failing, oldest first. At level 1, only the last run counts.
     var unrepaired: [String] {
         if let ledger { return ledger.unrepaired.map(\.occurrence) }
-        guard let lastFailure, JobView.hasLastRunFailed(success: lastSuccess, failure: lastFailure) else { return [] }
+        guard let lastFailure else { return [] }
+        if let lastSuccess, lastSuccess.tenure.token >= lastFailure.tenure.token { return [] }
         return [lastFailure.tenure.occurrence]
     }
 

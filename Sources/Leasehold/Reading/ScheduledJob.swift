@@ -111,7 +111,7 @@ public struct ScheduledJob: Hashable, Sendable {
         nextRunAt = job.nextRun.map { WallClockTime($0.dueAt) }
         isMissed = job.isMissed
         running = job.running.map(ActiveRun.init)
-        unrepaired = job.unrepairedOccurrences
+        unrepaired = job.unrepaired
         self.pauses = [LeasePause](pauses, covering: job.name)
     }
 }

@@ -98,9 +98,9 @@ extension JobView {
 
     private func state(isPaused: Bool) -> String {
         // The last failure may be that of a catch-up, and need not be the one to repair.
-        let isLastFailure = unrepairedOccurrences == [lastFailure?.tenure.occurrence ?? ""]
-        let count = unrepairedOccurrences.count
-        let named = count > 2 ? [unrepairedOccurrences[0], "\(count - 1) more"] : unrepairedOccurrences
+        let isLastFailure = unrepaired == [lastFailure?.tenure.occurrence ?? ""]
+        let count = unrepaired.count
+        let named = count > 2 ? [unrepaired[0], "\(count - 1) more"] : unrepaired
         let failing = isLastFailure ? "failing" : "failing for \(named.joined(separator: " and "))"
         let states = [
             (isMissed, "missed"), (isOverdue, "overdue"), (isFailing, failing), (running != nil, "running"),

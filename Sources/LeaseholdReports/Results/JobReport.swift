@@ -9,7 +9,7 @@ extension JobView {
             ("name", .string(name)), ("period_ms", period == .zero ? .null : .number(period.milliseconds)),
             ("next_run_at_ms", .nullable(nextRun.map { .number($0.dueAt.rawValue / 1_000_000) })),
             ("missed", .bool(isMissed)), ("overdue", .bool(isOverdue)),
-            ("failing", .bool(isFailing)), ("unrepaired", .array(unrepairedOccurrences.map(JSON.string))),
+            ("failing", .bool(isFailing)), ("unrepaired", .array(unrepaired.map(JSON.string))),
             ("done", .array(done.map(JSON.string))), ("running", .nullable(running.map(\.json))),
             ("last_success", .nullable(lastSuccess.map { .object($0.members) })),
             ("last_failure", .nullable(lastFailure.map { .object($0.members + $0.failureMembers) })),

@@ -37,8 +37,7 @@ type Holder struct {
 	Identity string
 	// Occurrence is empty unless the holder runs a job.
 	Occurrence string
-	// GrantedAt is when it got the lease, and Duration how long it has held it. Both are zero if a node of version 0.1
-	// has answered.
+	// GrantedAt is when it got the lease, and Duration how long it has held it.
 	GrantedAt time.Time
 	Duration  time.Duration
 	// Revocation is set if an administrator has revoked the claim, which has not ended yet.

@@ -316,9 +316,9 @@ export interface LeaseHolder extends ObservedHolder {
   readonly identity: string | undefined;
   /** The occurrence, if the holder runs a job. */
   readonly occurrence: string | undefined;
-  /** When it got the lease. Undefined if a node of version 0.1 has answered. */
+  /** When it got the lease. */
   readonly grantedAt: Date | undefined;
-  /** How long it has held the lease. Undefined like `grantedAt`. */
+  /** How long it has held the lease. */
   readonly durationMs: number | undefined;
   /** Set if an administrator has revoked the claim, which has not ended yet. */
   readonly revocation: Revocation | undefined;

@@ -30,9 +30,9 @@ class Holder:
     identity: str | None = None
     #: The occurrence, if the holder runs a job.
     occurrence: str | None = None
-    #: When it got the lease, in seconds since 1970. None if a node of version 0.1 has answered.
+    #: When it got the lease, in seconds since 1970.
     granted_at: float | None = None
-    #: For how many seconds it has held the lease. None like `granted_at`.
+    #: For how many seconds it has held the lease.
     duration: float | None = None
     #: Set if an administrator has revoked the claim, which has not ended yet.
     revocation: Revocation | None = None

@@ -53,7 +53,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
                     name: "the lease", holder: holder, token: FencingToken(token.rawValue),
                     remaining: Nanoseconds(remaining)))
             let reason = "\(error.reason), or this holder's lock-delay blocks it for that long"
-            return (error.errorCode, "\(reason); the argument wait: says how long to wait for it")
+            return (error.errorCode, "\(reason); in an acquire, the argument wait: says how long to wait for it")
         case .ended(let reason): return (.lost, LeaseError.describeEnd("\(reason)"))
         case .argumentInvalid(let reason): return (.usage, reason)
         case .staleToken: return (.staleToken, "the token belongs to no current holder: refuse its request")

@@ -183,6 +183,9 @@ extension ClientSession {
         let answer = try perform { (core, now) throws(SubmissionError) in
             try core.writeRecord(write, timeout: timeout, now: now)
         }
+        if case .outcome(.refused(let error)) = answer {
+            throw CommandError(ErrorReport(error, ifHeld: ErrorReport.heldRecordAdvice))
+        }
         guard case .outcome(.recordWritten(let version, _, _)) = answer else {
             throw Self.unexpectedAnswerError(answer)
         }

@@ -207,7 +207,7 @@ package struct ClientSession: ~Copyable {
         guard hasWaitFlag, case .outcome(.refused(let error)) = answer else {
             return Self.unexpectedAnswerError(answer)
         }
-        return CommandError(ErrorReport(error, waitOption: nil))
+        return CommandError(ErrorReport(error, ifHeld: "the wait has ended"))
     }
 
     /// Waits a moment until the client has cancelled acquires with an unknown outcome. Returns false if some are left.

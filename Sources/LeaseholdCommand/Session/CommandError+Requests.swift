@@ -18,7 +18,7 @@ extension CommandError {
     package init(_ error: SystemError) { self.init(.ioError, error.descriptionWithPath) }
 
     /// The cluster declined the request.
-    package init(_ error: LeaseError) { self.init(ErrorReport(error, waitOption: "--wait")) }
+    package init(_ error: LeaseError) { self.init(ErrorReport(error, ifHeld: "--wait says how long to wait for it")) }
 
     /// The JSON keys of a `held` error without a known holder.
     static func noHolderDetails(name: String) -> [JSON.Member] { ErrorReport.noHolderDetails(name: name) }

@@ -90,6 +90,9 @@ struct APICall: HTTPCall {
 
     /// Returns the answer of the cluster, or throws the reason why there is none.
     private func answer(_ result: RequestResult) throws(HTTPError) -> RequestAnswer {
+        if case .writeRecord = request, let error = result.refusal, case .held = error {
+            throw HTTPError(ErrorReport(error, ifHeld: ErrorReport.heldRecordAdvice))
+        }
         let path =
             switch request {
             case .writeRecord: "record/NAME"

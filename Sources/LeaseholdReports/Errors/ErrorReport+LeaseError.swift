@@ -3,14 +3,15 @@ package import LeaseholdBase
 
 /// Errors for requests that the cluster declined.
 extension ErrorReport {
+    package static var heldRecordAdvice: String { "only its holder can change the record; try again when it is free" }
+
     /// The cluster declined the request. The message suggests a command that helps.
-    /// - Parameter waitOption: How the caller spells the option that waits for a lease. Nil if it was given.
-    package init(_ error: LeaseError, waitOption: String? = "the option wait") {
+    /// - Parameter ifHeld: The advice if the lease is held, which depends on the request and on the interface.
+    package init(_ error: LeaseError, ifHeld step: String = "the option wait says how long to wait for it") {
         var (advice, details): (String?, [JSON.Member]) = (nil, [])
         switch error {
         case .held(let held):
             let remedy = held.isLockDelay ? "; leasehold get shows all lock-delays, and revoke --now ends one" : ""
-            let step = waitOption.map { "\($0) says how long to wait for it" } ?? "the wait has ended"
             advice = step + remedy
             details = [
                 ("name", .string(held.name)), ("holder", .string(held.holder)),

@@ -209,8 +209,8 @@ def test_old_version_leads_again_only_after_a_reset(starters, stage, cluster, li
         return Program(manual.build("python", source, None, stage.binary), stage, cluster)
 
     def stop(leader):
-        leader.process.send_signal(signal.SIGINT)
-        leader.process.wait(TIMEOUT)
+        leader.process.terminate()
+        leader.result()
 
     def queue(start, waiters):
         standby = start()
@@ -224,11 +224,11 @@ def test_old_version_leads_again_only_after_a_reset(starters, stage, cluster, li
     second.wait_for("leading as version 2")
     stop(second)
     third.wait_for("leading as version 2")
-    assert old.result() == ""
+    assert old.result() == "a newer version has led\n"
 
-    assert "held" in reset().result(status=75)
+    assert "only its holder can change the record" in reset().result(status=75)
     stop(third)
-    assert start_old().result() == ""
+    assert start_old().result() == "a newer version has led\n"
     reset().result()
     start_old().wait_for("leading as version 1")
 

@@ -25,6 +25,24 @@ pytestmark = [
 CORES, CAPACITY = 0.025, 4_000
 TLS_CORES, TLS_CAPACITY = 0.1, 2_000
 TTL = 15
+#: The CPU seconds, on the reference machine, that the nodes may need until a client holds its lease. For a fleet at half of
+#: the capacity, they add up to one minute of the nodes' time.
+CPU_PER_CLIENT = 60 * 3 * CORES / (CAPACITY / 2)
+#: Four handshakes of 3 ms, on which the nodes spend up to three quarters of their time, and the same minute.
+TLS_CPU_PER_CLIENT = 4 * 0.003 / 0.75 + 60 * 3 * TLS_CORES / (TLS_CAPACITY / 2)
+#: What a node needs there for an accept queue full of abandoned requests.
+CPU_PER_FULL_QUEUE = 0.4
+#: Only a recovery that has stalled takes so long.
+MAX_RECOVERY_SECONDS = 240
+
+
+def await_recovery(nodes, fleet, speed, cpu_per_client=CPU_PER_CLIENT, full_queues=0):
+    """Judges by the nodes' CPU time, because the wall clock also depends on the clients and on the rest of the machine."""
+    before = nodes.cpu_seconds()
+    seconds = fleet.await_all(MAX_RECOVERY_SECONDS)
+    used, allowed = (nodes.cpu_seconds() - before) * speed, fleet.clients * cpu_per_client + full_queues * CPU_PER_FULL_QUEUE
+    say(f"all {fleet.clients} hold after {seconds:.0f} s, and {used:.2f} of {allowed:.2f} CPU seconds of the reference machine")
+    assert used <= allowed
 
 
 @pytest.fixture(scope="module")
@@ -84,32 +102,30 @@ def test_no_lease_is_lost_through_a_rolling_restart(nodes, holders):
     assert holders.lost == 0
 
 
-def test_fleet_that_has_lost_all_leases_holds_again_within_a_minute(nodes, holders):
+def test_fleet_that_has_lost_all_leases_holds_again_with_little_cpu(nodes, holders, speed):
     with paused(*nodes.cluster.running):
         time.sleep(TTL + 5)
         assert holders.held == 0
-    say(f"all hold again after {holders.await_all(60):.0f} s")
+    await_recovery(nodes, holders, speed, full_queues=3)
 
 
-def test_fleet_that_starts_at_once_holds_within_a_minute(nodes, line, speed):
+def test_fleet_that_starts_at_once_holds_with_little_cpu(nodes, line, speed):
     nodes.set_cores(CORES)
-    say(f"all hold after {HTTPFleet(line, round(CAPACITY / 2 * speed), seconds=1).await_all(60):.0f} s")
+    await_recovery(nodes, HTTPFleet(line, round(CAPACITY / 2 * speed), seconds=1), speed)
 
 
 def test_fleet_with_tls_starts_at_once_without_a_loss(stage, speed, form):
     create(stage, "certs", "--host", NAME)
     cluster = SecureCluster(stage, http=True, same_ports=True)
-    with SlowNodes(cluster, TLS_CORES):
+    with SlowNodes(cluster, TLS_CORES) as nodes:
         line = fleet_line(cluster, form, LEASEHOLD_TLS=cluster.client_identity("worker"))
         fleet = HTTPFleet(line, round(TLS_CAPACITY / 2 * speed), seconds=2)
-        # A client needs four handshakes of 3 ms, and the nodes spend up to three quarters of their time on them.
-        handshake_seconds = TLS_CAPACITY / 2 * 4 * 0.003 / (3 * TLS_CORES * 0.75)
-        say(f"all hold after {fleet.await_all(60 + handshake_seconds):.0f} s")
+        await_recovery(nodes, fleet, speed, TLS_CPU_PER_CLIENT)
         time.sleep(TTL)
         assert fleet.lost == 0
 
 
-def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders, form):
+def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders, form, speed):
     """At most a third of the earliest clients are without their lease at any time.
 
     The manual says that about three quarters of the capacity stay held, mostly by the earlier holders. These clients are half
@@ -134,5 +150,5 @@ def test_holders_come_before_newcomers_and_status_says_so(nodes, line, holders, 
     wait_for(lambda: "(overloaded)" in line.run("status")[1], 30, "the problem overloaded", interval=1)
     for fleet in fleets[1:]:
         fleet.stop()
-    holders.await_all(60)
+    await_recovery(nodes, holders, speed, full_queues=3)
     wait_for(lambda: "no problems" in line.run("status")[1], 60, "the end of the overload", interval=1)

@@ -84,8 +84,8 @@ class Fleet:
 class HTTPFleet:
     """Clients of the Go library in `Lead`, each with its own address. They start within `seconds`."""
 
-    #: A client can have nine connections while the nodes are silent.
-    _CLIENTS_PER_PROCESS = 2_000
+    #: A process has one thread. With more clients, their timers are late while all of them reconnect.
+    _CLIENTS_PER_PROCESS = 500
     _networks = itertools.cycle(range(20, 250))
 
     def __init__(self, line, clients, seconds):
@@ -140,13 +140,13 @@ def relative_speed(stage):
     cluster = Cluster(stage, "speed", nodes=1)
     node = cluster.start()
     line, rates = CommandLine(stage.binary, cluster.endpoints), []
-    # Single measurements differ by a third.
+    # Single measurements differ by a third, and so can the speed during a test. The fleets must fit the slower periods.
     for _ in range(7):
         before = processes.processor_seconds(node)
         result = line.value(None, "bench", "renew", "--connections", "256", "--duration", "2s")
         rates.append(result["ops"] / (processes.processor_seconds(node) - before))
     node.kill()
-    return statistics.median(rates) / REFERENCE_RENEWALS_PER_PROCESSOR_SECOND
+    return statistics.quantiles(rates)[0] / REFERENCE_RENEWALS_PER_PROCESSOR_SECOND
 
 
 class SlowNodes(contextlib.ExitStack):
@@ -172,6 +172,10 @@ class SlowNodes(contextlib.ExitStack):
 
     def start(self, node):
         node.start(before=self._groups[node.id][1])
+
+    def cpu_seconds(self) -> float:
+        """The CPU time that the running nodes have used together."""
+        return sum(map(processes.processor_seconds, self.cluster.running))
 
     def set_cores(self, cores):
         for group, _ in self._groups.values():

@@ -45,8 +45,10 @@ def configure(*command):
 class Machine:
     """A network namespace with one address in a `LAN`. `prefix` is the command that runs a program there."""
 
-    def __init__(self, address, prefix=()):
+    def __init__(self, address, prefix=(), pid=None):
         self.address, self.prefix = address, list(prefix)
+        #: The process that owns the namespace.
+        self.pid = pid
 
     def configure(self, *command):
         configure(*self.prefix, *command)
@@ -72,7 +74,7 @@ class LAN:
         # The namespace exists as long as this process.
         pid = processes.start(["unshare", "--net", "sleep", "infinity"]).pid
         wait_for(lambda: os.readlink(f"/proc/{pid}/ns/net") != own, 10, "a network namespace")
-        machine = Machine(f"10.0.0.{number}", ["nsenter", f"--net=/proc/{pid}/ns/net"])
+        machine = Machine(f"10.0.0.{number}", ["nsenter", f"--net=/proc/{pid}/ns/net"], pid)
         configure("ip", "link", "add", f"port{number}", "type", "veth", "peer", "name", "lan", "netns", str(pid))
         configure("ip", "link", "set", f"port{number}", "master", "lan", "up")
         machine.configure("ip", "link", "set", "lo", "up")

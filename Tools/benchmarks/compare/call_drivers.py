@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-from call_report import ASYNCIO, COMMAND_LINE, GO, PYTHON, SWIFT, TYPESCRIPT
+from call_report import COMMAND_LINE, GO, PYTHON, SWIFT, TYPESCRIPT
 from clusters import ETCD, Etcd, ZooKeeper
 from harness import libraries, packages
 from harness.paths import BUILD, TOP
@@ -20,17 +20,8 @@ SOURCES, BUILT = TOOL / "drivers", FOLDER / "drivers"
 PYTHON_PEERS = ["cslab-etcd3==0.12.1", "aetcd==1.0.0", "kazoo==2.11.0", "aiozk==0.32.0", "grpcio==1.86.1", "protobuf==7.37.1"]
 SWIFT_CONFIGURATION = "release"
 
-BARE_HTTP = "bare HTTP"
 #: The name of each peer in the file names and build tags of the drivers.
-MODULES = {Etcd.name: "etcd", ZooKeeper.name: "zookeeper", BARE_HTTP: "http"}
-PEERS = {
-    SWIFT: [BARE_HTTP],
-    GO: [Etcd.name, ZooKeeper.name],
-    PYTHON: [Etcd.name, ZooKeeper.name],
-    ASYNCIO: [Etcd.name, ZooKeeper.name],
-    TYPESCRIPT: [BARE_HTTP],
-    COMMAND_LINE: [Etcd.name],
-}
+MODULES = {Etcd.name: "etcd", ZooKeeper.name: "zookeeper"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,22 +40,22 @@ def build_swift(folder: pathlib.Path, checkout: pathlib.Path) -> Driver:
     return Driver([folder / "swift" / SWIFT_CONFIGURATION / "driver"])
 
 
+@functools.cache
 def build_go(folder: pathlib.Path, checkout: pathlib.Path, module: str) -> Driver:
     compile_with(checkout, TOOL / "with-libraries", "build", "-tags", module, "-o", folder / "go", "driver")
     return Driver([folder / "go"])
 
 
-def build_typescript(folder: pathlib.Path, checkout: pathlib.Path, module: str) -> Driver:
+def build_typescript(folder: pathlib.Path, checkout: pathlib.Path) -> Driver:
     shutil.rmtree(folder / "node", ignore_errors=True)
     shutil.copytree(SOURCES / "node", folder / "node")
-    if module == "leasehold":
-        packages.install_node_types()
-        # The library's build looks for the types of Node.js in its own checkout.
-        if not (types := checkout / ".build/node-types").exists():
-            types.parent.mkdir(exist_ok=True)
-            types.symlink_to(BUILD / "node-types")
-        compile_with(checkout, checkout / "Tools/clients/typescript/build", folder / "node/node_modules/leasehold")
-    return Driver([packages.installed("languages") / "bin/node", folder / "node/driver.mjs", module])
+    packages.install_node_types()
+    # The library's build looks for the types of Node.js in its own checkout.
+    if not (types := checkout / ".build/node-types").exists():
+        types.parent.mkdir(exist_ok=True)
+        types.symlink_to(BUILD / "node-types")
+    compile_with(checkout, checkout / "Tools/clients/typescript/build", folder / "node/node_modules/leasehold")
+    return Driver([packages.installed("languages") / "bin/node", folder / "node/driver.mjs"])
 
 
 def python_driver(driver: str, module: str, path: pathlib.Path, **variables: str) -> Driver:
@@ -83,15 +74,15 @@ def install_python_peers(lab: Lab) -> pathlib.Path:
 def build(lab: Lab, language: str, system: str) -> Driver:
     say(f"Building the driver: {language}, {system}")
     checkout = pathlib.Path((system == "Before" and lab.options.before_checkout) or TOP).resolve()
-    module, folder = MODULES.get(system, "leasehold"), BUILT / system.replace(" ", "-")
+    module, folder = MODULES.get(system, "leasehold"), BUILT / system
     folder.mkdir(parents=True, exist_ok=True)
-    if language == SWIFT and system != BARE_HTTP:
-        return build_swift(folder, checkout)
-    # On Linux, URLSession would be a slow peer for Swift. Go's HTTP client stands in for it.
-    if language in (SWIFT, GO):
+    # Swift and TypeScript meet the fastest peers of any language, which are Go's.
+    if language == GO or (language in (SWIFT, TYPESCRIPT) and system in MODULES):
         return build_go(folder, checkout, module)
+    if language == SWIFT:
+        return build_swift(folder, checkout)
     if language == TYPESCRIPT:
-        return build_typescript(folder, checkout, module)
+        return build_typescript(folder, checkout)
     if language == COMMAND_LINE:
         program = ETCD.with_name("etcdctl") if system == Etcd.name else os.path.abspath(lab.programs[system])
         return python_driver("threads", f"command_{module}", SOURCES / "python", PROGRAM=str(program))

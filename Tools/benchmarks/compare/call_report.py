@@ -22,7 +22,7 @@ class Row:
     label: str
     #: The call in the protocol of the drivers.
     call: str
-    #: The rows of a stage share their clusters: `empty`, `slow`, `lists` or `backup`.
+    #: The rows of a stage share their clusters: `empty`, `lists` or `backup`.
     stage: str = "empty"
     callers: int = 1
     #: The bytes of a record, or the number of leases that the stage must have for this row.
@@ -34,8 +34,8 @@ class Row:
     #: The number of other processes on the machine, which sleep.
     sleepers: int = 0
 
-    def key(self, language: str, has_tls: bool) -> str:
-        return f"{language}: {self.label}{', TLS' if has_tls else ''}"
+    def key(self, language: str) -> str:
+        return f"{language}: {self.label}"
 
 
 def rows(leases: int) -> list[Row]:
@@ -46,8 +46,8 @@ def rows(leases: int) -> list[Row]:
         Row("One lock, beside a thread that computes", "lock-and-compute", languages=(PYTHON,), weight=3),
         Row("One lock, beside 2,000 processes", "lock", languages=(COMMAND_LINE,), sleepers=2000),
         Row("32 locks at once", "lock", callers=32),
+        Row("2 callers on one lock", "queue", callers=2, weight=2),
         Row("8 callers on one lock", "queue", callers=8),
-        Row("2 callers on one lock, 5 ms syncs", "queue", "slow", callers=2, weight=3),
         Row("Save 100 bytes", "save", size=100),
         Row("Save 16 KiB", "save", size=16_384),
         Row("Check a token", "check"),
@@ -86,13 +86,9 @@ def table(measurements: Iterable[dict], includes: Callable[[str], bool] = lambda
     for measurement in measurements:
         figures |= measurement["figures"]
         known |= dict.fromkeys(rows(measurement["settings"]["leases"]))
-    lines = ["| Call | Leasehold, ms | Best peer, ms | Ratio | With TLS, ms | Best peer, ms | Ratio |", "|---|" + "--:|" * 6]
+    lines = ["| Call | Leasehold, ms | Best peer, ms | Ratio |", "|---|--:|--:|--:|"]
     for language in LANGUAGES:
-        section = []
-        for row in known:
-            plain, secure = (figures.get(row.key(language, has_tls), {}) for has_tls in (False, True))
-            if (plain or secure) and includes(row.label):
-                section.append(f"| {' | '.join([row.label, *cells(plain), *cells(secure)])} |")
-        if section:
-            lines += [f"| **{language}** |" + " |" * 6, *section]
+        if shown := [row for row in known if row.key(language) in figures and includes(row.label)]:
+            lines.append(f"| **{language}** | | | |")
+            lines += [f"| {' | '.join([row.label, *cells(figures[row.key(language)])])} |" for row in shown]
     return "\n".join(lines)

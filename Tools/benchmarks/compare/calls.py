@@ -1,7 +1,7 @@
-"""Times the calls that programs make, in each language, beside the clients of etcd and ZooKeeper.
+"""Times the calls that programs make, in each language, beside the clients of etcd and ZooKeeper, in zones.
 
 A driver is a process that uses one client. The clients of Leasehold connect to LEASEHOLD_ENDPOINTS, and all others to ENDPOINT,
-which is the leader. If LEASEHOLD_TLS is set, it is the certificate folder. A driver reads requests until its input ends:
+which is a follower. If LEASEHOLD_TLS is set, it is the certificate folder. A driver reads requests until its input ends:
 
     prepare CALL SIZE NAME …    Replaces the callers with one for each name, and acquires what they must hold.
     measure SECONDS             Lets all callers repeat their call for that long, and at least once. Prints the elapsed
@@ -23,19 +23,19 @@ from collections.abc import Iterator
 import call_drivers
 import call_report
 import scenarios
-from call_drivers import BARE_HTTP, PEERS, Driver
-from call_report import LANGUAGES, TYPESCRIPT, Row
+from call_drivers import Driver
+from call_report import COMMAND_LINE, LANGUAGES, Row
 from clusters import NODES, START_SECONDS, Cluster, Leasehold, ZooKeeper
-from harness import processes
 from harness.command_line import CommandLine
 from harness.timing import wait_for
 from scenarios import Client, Lab, say
+from zones import Zones
 
-#: The stages, and whether they use TLS. Slow syncs would hide its cost.
-STAGES = [(stage, has_tls) for stage in ("empty", "lists", "backup") for has_tls in (False, True)] + [("slow", False)]
-SLOW_SYNC = 0.005
-#: The duration of a round, as a share of `--seconds`. The part has more than 300 combinations of a row and a client.
-ROUND = 1 / 6
+STAGES = ("empty", "lists", "backup")
+#: The duration of a round, as a share of `--seconds`. The part has about 200 combinations of a row and a client.
+ROUND = 1 / 4
+#: After so many seconds of calls, Leasehold's libraries have moved to the leader, and Node.js has optimized their code.
+WARM_UP = 4
 #: After this many seconds beyond its round, a driver counts as hung.
 PATIENCE = 120
 
@@ -43,25 +43,23 @@ Figures = Iterator[tuple[str, dict[str, float]]]
 name_numbers = itertools.count(1)
 
 
-def selected_rows(options: argparse.Namespace, stage: str, has_tls: bool) -> dict[str, list[Row]]:
+def selected_rows(options: argparse.Namespace, stage: str) -> dict[str, list[Row]]:
     """Returns the rows of each language that has any."""
     rows = [row for row in call_report.rows(options.leases) if row.stage == stage]
     found = {
-        language: [row for row in rows if language in row.languages and re.search(options.calls, row.key(language, has_tls))]
+        language: [row for row in rows if language in row.languages and re.search(options.calls, row.key(language))]
         for language in LANGUAGES
     }
     return {language: rows for language, rows in found.items() if rows}
 
 
 def count_rows(options: argparse.Namespace) -> int:
-    return sum(len(rows) for stage in STAGES for rows in selected_rows(options, *stage).values())
+    return sum(len(rows) for stage in STAGES for rows in selected_rows(options, stage).values())
 
 
-def systems_of(lab: Lab, language: str, stage: str, has_tls: bool) -> list[str]:
-    """ZooKeeper runs without TLS here, lists only names, and has no command for a backup."""
-    omitted = [ZooKeeper.name] if has_tls or stage in ("lists", "backup") else []
-    peers = [name for name in PEERS[language] if name in [*lab.names, BARE_HTTP] and name not in omitted]
-    return [*lab.programs, *peers]
+def systems_of(lab: Lab, language: str, stage: str) -> list[str]:
+    """ZooKeeper lists only names, and has no command for a lock or a backup."""
+    return [name for name in lab.names if name != ZooKeeper.name or (stage == "empty" and language != COMMAND_LINE)]
 
 
 def list_prefix(size: int) -> str:
@@ -71,17 +69,26 @@ def list_prefix(size: int) -> str:
 class Session(contextlib.AbstractContextManager):
     """A running driver, and its cluster."""
 
-    def __init__(self, system: str, driver: Driver, cluster: Cluster) -> None:
-        self.system, self.cluster, self.command = system, cluster, driver.command
-        roles = cluster.roles()
+    def __init__(self, driver: Driver, cluster: Cluster, lan: Zones, is_library: bool) -> None:
+        self.cluster, self.command = cluster, driver.command
+        leader, *followers = cluster.roles()
         variables = {name: value for name, value in os.environ.items() if not name.startswith(("LEASEHOLD_", "ETCDCTL_"))}
-        variables |= driver.variables | {"ENDPOINT": cluster.endpoints(roles[:1])}
+        variables |= driver.variables | {"ENDPOINT": cluster.endpoints(followers[:1])}
         if cluster.identity:
             variables["LEASEHOLD_TLS"] = cluster.identity
         if isinstance(cluster, Leasehold):
-            variables["LEASEHOLD_ENDPOINTS"] = cluster.endpoints_with_both_ports(roles)
+            variables["LEASEHOLD_ENDPOINTS"] = cluster.endpoints_with_both_ports(followers)
         self.options = {"env": variables, "cwd": cluster.folder}
-        self.client = Client(self.command, **self.options)
+        if not (is_library and isinstance(cluster, Leasehold)):
+            self.client = Client(self.command, **self.options)
+            return
+        # A library picks its first node at random. It must begin at a follower like the peers, but may move later.
+        with lan.refusing_clients(cluster.machines[leader]):
+            all_nodes = {"LEASEHOLD_ENDPOINTS": cluster.endpoints_with_both_ports(NODES)}
+            self.client = Client(self.command, env=variables | all_nodes, cwd=cluster.folder)
+            self.prepare(Row("Warm-up", "lock", callers=32))
+            self.measure(0)
+        self.measure(WARM_UP)
 
     def __exit__(self, *failure: object) -> None:
         with self.client:
@@ -118,7 +125,7 @@ class Session(contextlib.AbstractContextManager):
         # A node of Leasehold takes at most one requested snapshot in a second.
         time.sleep(1.2)
         # Without a change, a node could send the snapshot of the previous backup.
-        wait_for(lambda: self.cluster.try_write(NODES[0]), START_SECONDS, f"a write to {self.system}")
+        wait_for(lambda: self.cluster.try_write(NODES[0]), START_SECONDS, f"a write to {self.cluster.name}")
         return self.ask(0)
 
     def time_new_driver(self) -> float:
@@ -144,15 +151,6 @@ def kills_if_hung(process: subprocess.Popen, seconds: float) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def ending_new_processes() -> Iterator[None]:
-    earlier = processes.started()
-    try:
-        yield
-    finally:
-        processes.end_all(keep=earlier)
-
-
-@contextlib.contextmanager
 def sleeping_processes(count: int) -> Iterator[None]:
     """They wait for the end of their input, so they cannot outlive this program."""
     script = 'exec 3<&0; for _ in $(seq "$0"); do cat <&3 & done; echo true; wait'
@@ -167,27 +165,12 @@ def allow_backups(cluster: Leasehold) -> None:
     line.value(None, "rule", "add", "client/load", "backup")
 
 
-def start_clusters(lab: Lab, stage: str, has_tls: bool, languages: dict[str, list[Row]]) -> dict[str, Cluster]:
-    """Returns the cluster of each system, with the leases that the rows need."""
-    needed = {system for language in languages for system in systems_of(lab, language, stage, has_tls)}
-    folder = lab.folder / f"{stage}{'-tls' if has_tls else ''}"
-    folder.mkdir()
-    settings = {"has_tls": has_tls, "has_slow_disks": stage == "slow"}
-    clusters = {name: lab.start(name, folder, **settings) for name in lab.names if name in needed}
-    for cluster in clusters.values():
-        cluster.roles()
-    if stage in ("lists", "backup"):
-        for cluster, size in itertools.product(clusters.values(), {row.size for rows in languages.values() for row in rows}):
+def prepare_stage(cluster: Cluster, stage: str, languages: dict[str, list[Row]]) -> None:
+    if stage != "empty":
+        for size in {row.size for rows in languages.values() for row in rows}:
             scenarios.fill(cluster, cluster.roles()[0], size, list_prefix(size))
-    else:
-        scenarios.warm_up(clusters.values(), lab.options, jvm_measurements=8 if stage == "slow" else 20)
-    if stage == "backup" and has_tls:
-        for name in lab.programs:
-            allow_backups(clusters[name])
-    if stage == "slow":
-        for cluster in clusters.values():
-            cluster.disks.set_delay(NODES, SLOW_SYNC)
-    return clusters | {BARE_HTTP: clusters["Leasehold"]}
+    if stage == "backup" and isinstance(cluster, Leasehold):
+        allow_backups(cluster)
 
 
 def measure_row(row: Row, key: str, sessions: list[Session], options: argparse.Namespace) -> Figures:
@@ -197,35 +180,27 @@ def measure_row(row: Row, key: str, sessions: list[Session], options: argparse.N
             session.prepare(row)
             session.measure(seconds / 2)
         for session in scenarios.in_turns(sessions, options):
-            yield session.system, {key: session.measure(seconds)}
-
-
-def warm_up_compiler(session: Session, seconds: float) -> None:
-    """Node.js optimizes a function only after many calls."""
-    session.prepare(Row("Warm-up", "lock", callers=32))
-    session.measure(seconds)
+            yield session.cluster.name, {key: session.measure(seconds)}
 
 
 def calls(lab: Lab, options: argparse.Namespace) -> Figures:
-    stages = {stage: languages for stage in STAGES if (languages := selected_rows(options, *stage))}
-    needed = {
-        (language, system) for stage in stages for language in stages[stage] for system in systems_of(lab, language, *stage)
-    }
+    stages = {stage: languages for stage in STAGES if (languages := selected_rows(options, stage))}
+    needed = {(language, system) for stage in stages for language in stages[stage] for system in systems_of(lab, language, stage)}
     drivers = {pair: call_drivers.build(lab, *pair) for pair in sorted(needed)}
     progress, total = itertools.count(1), count_rows(options)
-    for (stage, has_tls), languages in stages.items():
-        with ending_new_processes():
-            say(f"Starting the clusters: {stage}{', TLS' if has_tls else ''}")
-            clusters = start_clusters(lab, stage, has_tls, languages)
+    for stage, languages in stages.items():
+        say(f"Starting the clusters: {stage}")
+        (lab.folder / stage).mkdir()
+        with lab.in_zones(systems_of(lab, LANGUAGES[0], stage), lab.folder / stage) as (lan, clusters):
+            for cluster in clusters:
+                prepare_stage(cluster, stage, languages)
             for language, rows in languages.items():
                 with contextlib.ExitStack() as cleanup:
                     sessions = [
-                        cleanup.enter_context(Session(system, drivers[language, system], clusters[system]))
-                        for system in systems_of(lab, language, stage, has_tls)
+                        cleanup.enter_context(Session(drivers[language, cluster.name], cluster, lan, language != COMMAND_LINE))
+                        for cluster in clusters
+                        if cluster.name in systems_of(lab, language, stage)
                     ]
-                    if language == TYPESCRIPT:
-                        for session in sessions:
-                            warm_up_compiler(session, options.seconds)
                     for row in rows:
                         say(f"-- Row {next(progress)} of {total}")
-                        yield from measure_row(row, row.key(language, has_tls), sessions, options)
+                        yield from measure_row(row, row.key(language), sessions, options)

@@ -14,6 +14,7 @@ import time
 import types
 
 import harness.cluster
+import zones
 from harness import processes, tls
 from harness.client import tls_context
 from harness.command_line import CommandLine
@@ -46,7 +47,7 @@ def version_of(*command):
 def create_certificates(folder, program):
     """Returns the folder of all certificates. Those of clients are `client-load` and `client-other`."""
     stage = types.SimpleNamespace(binary=program, directory=folder)
-    certificates = tls.create(stage, "certificates")
+    certificates = tls.create(stage, "certificates", "--nodes", ",".join([HOST, *zones.HOSTS]))
     for name in "load", "other":
         tls.add(stage, certificates, "client", name)
     return certificates
@@ -144,8 +145,10 @@ class Leasehold(Cluster):
         self.version = version_of(self.program, "--version")
         if certificates:
             options |= {"identity": f"{certificates}/admin-ana", "tls": f"{certificates}/node-{{host}}"}
+        elif lan:
+            options["insecure"] = True
         stage = types.SimpleNamespace(binary=self.program, directory=folder.parent, clusters=[])
-        cluster = harness.cluster.Cluster(stage, folder.name, http=True, lan=lan, insecure=True if lan else None, **options)
+        cluster = harness.cluster.Cluster(stage, folder.name, http=True, lan=lan, **options)
         if is_timed:
             cluster.variables = {}
         self.nodes = cluster.nodes
@@ -208,7 +211,7 @@ class Etcd(Cluster):
             "log-level": "error",
         }
         if self.certificates:
-            own = f"{self.certificates}/node-{HOST}"
+            own = f"{self.certificates}/node-{self.machines[node].address}"
             secure = {"cert-file": f"{own}/tls.crt", "key-file": f"{own}/tls.key", "trusted-ca-file": f"{own}/ca.crt"}
             secure["client-cert-auth"] = "true"
             settings |= secure | {f"peer-{name}": value for name, value in secure.items()}

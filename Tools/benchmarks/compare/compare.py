@@ -1,4 +1,4 @@
-"""Compares Leasehold with other lock services: installs them, starts them on loopback, and measures delays and throughput."""
+"""Compares Leasehold with other lock services: installs them, starts them on this machine, and measures delays and throughput."""
 
 import argparse
 import contextlib
@@ -17,11 +17,12 @@ import call_report
 import calls
 import outages
 import pages
+import release
 import scenarios
 import systems
 import throughput
 from harness import libraries, ports, processes
-from harness.paths import BUILD, TOP
+from harness.paths import TOP
 from scenarios import FOLDER, say
 
 TOOL = TOP / "Tools/benchmarks/compare"
@@ -51,7 +52,7 @@ def parse_arguments():
     add = parser.add_argument
     add("parts", nargs="*", default=PARTS, metavar="PART", help=f"{', '.join(PARTS)} (default: all)")
     add("--systems", default=",".join(systems.OTHERS), metavar="A,B", help="beside Leasehold, or `none` (default %(default)s)")
-    add("--leasehold", default=os.environ.get("LEASEHOLD"), metavar="PROGRAM", help="default: $LEASEHOLD, or build it")
+    add("--leasehold", default=os.environ.get("LEASEHOLD"), metavar="PROGRAM", help="default: $LEASEHOLD, or as packaged")
     add("--before", metavar="PROGRAM", help="also measure this earlier build; --write does not store its figures")
     add("--before-checkout", metavar="FOLDER", help="the checkout with the libraries for --before (default: this one)")
     add("--rounds", type=int, default=3, metavar="N", help="turns of each system (default 3)")
@@ -67,7 +68,7 @@ def parse_arguments():
     )
     add("--jobs", type=int, default=9, metavar="N", help="clusters that have an outage at the same time (default 9)")
     add("--outages", default="", metavar="PATTERN", help="only the outages whose name matches this regular expression")
-    add("--calls", default="", metavar="PATTERN", help="the same for the rows of calls, such as 'Go: One lock, TLS'")
+    add("--calls", default="", metavar="PATTERN", help="the same for the rows of calls, such as 'Go: One lock'")
     add("--write", action="store_true", help="store the figures of each part in results.json, and update the pages")
     add("--render", action="store_true", help="measure nothing; update the pages from results.json")
     add("--check", action="store_true", help="measure nothing; fail if the pages differ from results.json")
@@ -88,11 +89,6 @@ def parse_arguments():
     return arguments
 
 
-def build_leasehold():
-    subprocess.run(["swift", "build", "-c", "release", "--product", "leasehold"], cwd=TOP, stdout=sys.stderr, check=True)
-    return BUILD / "release/leasehold"
-
-
 def build_clients(arguments):
     say("Building the clients")
     command = ["go", "build", "-buildvcs=false", "-o", FOLDER / "load"]
@@ -103,7 +99,8 @@ def build_clients(arguments):
     }.items():
         command = [TOOL / "with-libraries", "build", "-o", FOLDER / name, "probe"]
         subprocess.run(command, env=os.environ | {"CHECKOUT": checkout}, check=True)
-    subprocess.run(["clang", "-O", "-o", FOLDER / "floor", TOOL / "floor.c"], check=True)
+    for name in "floor", "zones":
+        subprocess.run(["clang", "-O", "-o", FOLDER / name, TOOL / f"{name}.c"], check=True)
 
 
 def describe_machine():
@@ -161,7 +158,7 @@ def compare(arguments):
     shutil.rmtree(FOLDER / "data", ignore_errors=True)
     conditions = {"date": str(datetime.date.today()), "commit": describe_commit(), "machine": describe_machine()}
     conditions["settings"] = {name: getattr(arguments, name) for name in SETTINGS}
-    arguments.leasehold = arguments.leasehold or build_leasehold()
+    arguments.leasehold = arguments.leasehold or release.compile_program()
     systems.install(arguments.systems)
     build_clients(arguments)
     parts, measurements, failures = list(dict.fromkeys(arguments.parts)), [], []

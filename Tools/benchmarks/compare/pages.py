@@ -31,16 +31,16 @@ LINE_LENGTH = 140
 
 #: The key, the label and the format of each row in the README.
 README_ROWS = [
-    ("killed_worst", "Worst acquire latency after a leader crash", format_gap),
-    ("frozen_worst", "Worst acquire latency after a leader freezes", format_gap),
-    ("hand_over", "Lock handover to a waiter, with 5 ms fsyncs", format_time),
+    ("killed_worst", "Worst acquire latency after the leader's process is killed", format_gap),
+    ("frozen_worst", "The same if it freezes, or its machine dies", format_gap),
+    ("hand_over", "Handover of a lock between zones (50 ms of work, TTL 15 s)", format_time),
     ("tls_rate", "Acquires per second with TLS", report.format_rate),
     ("new_cluster", "Time to a new cluster's first write", format_time),
 ]
 #: The manual shows the sections of scenarios that begin with these rows, and these calls.
 MANUAL_SCENARIOS = {"killed_election", "frozen_election", "hand_over", "holder_library", "catch_up_duration"}
 MANUAL_SCENARIOS |= {"follower_start", "idle_syncs", "tls_rate"}
-MANUAL_CALLS = {"One lock", "32 locks at once", "List 1,000 leases"}
+MANUAL_CALLS = {"One lock", "32 locks at once", "Save 100 bytes", "Check a token", "List 1,000 leases"}
 #: The part `failover` measures these outages with several rounds and idle CPUs, so the manual shows only its figures.
 FAILOVERS = ["Leader killed", "Leader frozen"]
 

@@ -41,9 +41,10 @@ ROWS = {
         ("frozen_surviving", "Gap at the surviving nodes", format_gap),
         ("frozen_worst", "Gap of the worst client", format_gap),
     ],
-    "From a release to the next holder, with syncs of 5 ms": [
-        ("hand_over", "Each holds for 50 ms", format_time),
-        ("hand_over_busy", "Each releases at once", format_time),
+    "From a release to the next holder, in zones": [
+        ("hand_over", "Hold 50 ms, pause 20 ms, TTL 15 s", format_time),
+        ("hand_over_long", "The same with a TTL of 60 s", format_time),
+        ("hand_over_busy", "No hold, no pause, TTL 15 s", format_time),
     ],
     "From a holder's crash to the next holder": [
         ("holder_library", "Library", format_time),

@@ -15,8 +15,9 @@ import sys
 import threading
 import time
 
+import zones
 from clusters import NODES, START_SECONDS, Etcd, Leasehold, ZooKeeper, create_certificates
-from harness import kubernetes, processes
+from harness import kubernetes, network, processes
 from harness.command_line import CommandLine
 from harness.paths import BUILD
 from harness.timing import Timeout, boot_time, percentile, wait_for
@@ -67,6 +68,18 @@ class Lab:
         for cluster in clusters:
             cluster.roles()
         return clusters
+
+    @contextlib.contextmanager
+    def in_zones(self, names, folder=None):
+        """Yields the network, and a cluster of each system. ZooKeeper has no TLS."""
+        with network.isolated():
+            lan = zones.Zones()
+            clusters = [self.start(name, folder, has_tls=True, has_slow_disks=True, lan=lan) for name in names]
+            warm_up(clusters, self.options, jvm_measurements=16)
+            for cluster in clusters:
+                cluster.disks.set_delay(NODES, zones.SYNC)
+            yield lan, clusters
+        processes.end_all()
 
     @functools.cached_property
     def certificates(self):
@@ -141,6 +154,7 @@ def fill(cluster, leader, count, prefix):
 def warm_up(clusters, options, jvm_measurements=8):
     for cluster in clusters:
         say(f"Warming up: {cluster.name}")
+        cluster.roles()
         with start_load(cluster, count=24):
             # Three JVMs compile their code on the same processors.
             time.sleep(options.seconds * (jvm_measurements if isinstance(cluster, ZooKeeper) else 0.5))
@@ -224,12 +238,13 @@ def killed_holder(lab, options):
 
 
 def hand_over(lab, options):
-    clusters = lab.start_all(has_slow_disks=True)
-    warm_up(clusters, options)
-    for cluster in in_turns(clusters, options):
-        for key, flags in ("hand_over", {"count": 3, "hold": "50ms"}), ("hand_over_busy", {"count": 6}):
-            with cluster.disks.delayed(NODES, 0.005), start_load(cluster, mode="queue", **flags) as probe:
-                yield cluster.name, {key: probe.measure(max(options.seconds, 0.5))["median"]}
+    ordinary = {"count": 3, "hold": "50ms", "pause": "20ms"}
+    workloads = {"hand_over": ordinary, "hand_over_long": ordinary | {"ttl": "60s"}, "hand_over_busy": {"count": 6}}
+    with lab.in_zones(lab.names) as (_, clusters):
+        for cluster in in_turns(clusters, options):
+            for key, flags in workloads.items():
+                with start_load(cluster, cluster.roles()[1:], mode="queue", **flags) as probe:
+                    yield cluster.name, {key: probe.measure(max(options.seconds, 0.5))["median"]}
 
 
 def slow_disks(lab, options):

@@ -1,7 +1,7 @@
-// Times the calls of the client whose module is the first argument, as calls.py describes.
+// Times the calls of Leasehold's library, as calls.py describes.
 import { createInterface } from "node:readline";
+import * as client from "./leasehold.mjs";
 
-const client = await import(`./${process.argv[2]}.mjs`);
 let operations = [];
 let calls = 0;
 

@@ -76,7 +76,7 @@ def build(lab: Lab, language: str, system: str) -> Driver:
     checkout = pathlib.Path((system == "Before" and lab.options.before_checkout) or TOP).resolve()
     module, folder = MODULES.get(system, "leasehold"), BUILT / system
     folder.mkdir(parents=True, exist_ok=True)
-    # Swift and TypeScript meet the fastest peers of any language, which are Go's.
+    # Swift and TypeScript take turns with Go's peers.
     if language == GO or (language in (SWIFT, TYPESCRIPT) and system in MODULES):
         return build_go(folder, checkout, module)
     if language == SWIFT:

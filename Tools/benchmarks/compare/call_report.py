@@ -79,6 +79,13 @@ def cells(rounds: Rounds) -> list[str]:
     return [own, f"{format_time(rounds[best])} {best}", ratio]
 
 
+def with_peers(figures: dict[str, Rounds], row: Row, language: str) -> Rounds:
+    """Swift and TypeScript have no peers of their own, so they meet those of all other languages."""
+    others = (PYTHON, ASYNCIO) if language in (SWIFT, TYPESCRIPT) else ()
+    found = [(f"{name} in {other}", name, times) for other in others for name, times in figures.get(row.key(other), {}).items()]
+    return figures[row.key(language)] | {label: times for label, name, times in found if name not in OWN}
+
+
 def table(measurements: Iterable[dict], includes: Callable[[str], bool] = lambda label: True) -> str:
     """Returns the rows that have figures, as Markdown. `includes` selects them by their label."""
     figures: dict[str, Rounds] = {}
@@ -90,5 +97,5 @@ def table(measurements: Iterable[dict], includes: Callable[[str], bool] = lambda
     for language in LANGUAGES:
         if shown := [row for row in known if row.key(language) in figures and includes(row.label)]:
             lines.append(f"| **{language}** | | | |")
-            lines += [f"| {' | '.join([row.label, *cells(figures[row.key(language)])])} |" for row in shown]
+            lines += [f"| {' | '.join([row.label, *cells(with_peers(figures, row, language))])} |" for row in shown]
     return "\n".join(lines)

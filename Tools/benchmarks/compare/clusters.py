@@ -47,7 +47,7 @@ def version_of(*command):
 def create_certificates(folder, program):
     """Returns the folder of all certificates. Those of clients are `client-load` and `client-other`."""
     stage = types.SimpleNamespace(binary=program, directory=folder)
-    certificates = tls.create(stage, "certificates", "--nodes", ",".join([HOST, *zones.HOSTS]))
+    certificates = tls.create(stage, "certificates", "--nodes", ",".join([HOST, "127.0.0.2", "127.0.0.3", *zones.HOSTS]))
     for name in "load", "other":
         tls.add(stage, certificates, "client", name)
     return certificates

@@ -32,7 +32,7 @@ LINE_LENGTH = 140
 #: The key, the label and the format of each row in the README.
 README_ROWS = [
     ("killed_worst", "Worst acquire latency after the leader's process is killed", format_gap),
-    ("frozen_worst", "The same if it freezes, or its machine dies", format_gap),
+    ("frozen_worst", "Worst acquire latency after the leader freezes", format_gap),
     ("hand_over", "Handover of a lock between zones (50 ms of work, TTL 15 s)", format_time),
     ("tls_rate", "Acquires per second with TLS", report.format_rate),
     ("new_cluster", "Time to a new cluster's first write", format_time),
@@ -40,7 +40,7 @@ README_ROWS = [
 #: The manual shows the sections of scenarios that begin with these rows, and these calls.
 MANUAL_SCENARIOS = {"killed_election", "frozen_election", "hand_over", "holder_library", "catch_up_duration"}
 MANUAL_SCENARIOS |= {"follower_start", "idle_syncs", "tls_rate"}
-MANUAL_CALLS = {"One lock", "32 locks at once", "Save 100 bytes", "Check a token", "List 1,000 leases"}
+MANUAL_CALLS = {"One lock", "32 locks at once", "List 1,000 leases"}
 #: The part `failover` measures these outages with several rounds and idle CPUs, so the manual shows only its figures.
 FAILOVERS = ["Leader killed", "Leader frozen"]
 
@@ -136,6 +136,7 @@ def readme_table(measurements):
     table = "\n".join([f"||{heading}|", "|---|" + "--:|" * len(names), *lines])
     conditions = f"with default timeouts, on three nodes that share one disk and {' or '.join(sorted(cores))}"
     clients = (
+        "A dead machine costs Leasehold as much as a freeze, because only the election timeout reveals it.\n"
         "The clients are Go libraries, except for the first write. Calls to etcd are retried after 500 ms.\n"
         "ZooKeeper's latencies are those of `go-zookeeper/zk`; its Java library may do better."
     )

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdReplica
 import Raft
@@ -34,6 +35,19 @@ final class ReplacedDirectoryTests: XCTestCase {
             world.run(for: .seconds(2))
             XCTAssertEqual(world.violations, [])
         }
+    }
+
+    func testNodeStopsAfterASyncThatOutlastsTheHealing() throws {
+        try skipUnlessLongTestsRun()
+        let stall = Fault(number: 1, kind: .stalledDisk, at: 2_000, lasts: 7_000, target: .processIndices([0]))
+        let world = working(1, faults: [stall])
+        let node = world.nodes[0]
+        world.startSecondProcess(on: node)
+        world.run(for: .milliseconds(100))
+        node.disk.faults = node.disk.faults.withoutFaults
+        XCTAssertFalse(world.run(for: .seconds(4)) { !node.isUp })
+        XCTAssertTrue(world.run(for: .seconds(5)) { !node.isUp })
+        XCTAssertEqual(world.violations, [])
     }
 
     func testNodeStopsWhenItsDirectoryIsDeletedAndJoinsWithANewID() throws {

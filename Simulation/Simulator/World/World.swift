@@ -293,19 +293,23 @@ package final class World {
     }
 
     /// Expects a node to stop within a time, not counting pauses of the process and its disk.
+    /// - Parameter diskStalledUntil: The end of a stall that was seen earlier. Healing cannot shorten a sync that has begun.
     func expectEnd(
-        of node: SimulatedNode, startCount: Int, within time: UInt64,
+        of node: SimulatedNode, startCount: Int, within time: UInt64, diskStalledUntil: UInt64 = 0,
         _ reason: String = "it was asked to stop and had five seconds to do so"
     ) {
         let step: UInt64 = 50_000_000
         schedule(after: .milliseconds(50)) { [unowned self, unowned node] in
             guard node.isUp, node.startCount == startCount else { return }
-            let still = max(node.pausedUntil, node.stalledUntil, node.disk.faults.stalledUntil)
+            let diskEnd = max(diskStalledUntil, node.disk.faults.stalledUntil)
+            let still = max(node.pausedUntil, node.stalledUntil, diskEnd)
             let isSlow = node.disk.faults.slowFactor > 1 || node.slowness > 0 || still > now
             guard isSlow || time > step else {
                 return violate(.livenessAfterHealing, by: node.label, "has not stopped", reason)
             }
-            expectEnd(of: node, startCount: startCount, within: isSlow ? time : time - step, reason)
+            expectEnd(
+                of: node, startCount: startCount, within: isSlow ? time : time - step, diskStalledUntil: diskEnd, reason
+            )
         }
     }
 

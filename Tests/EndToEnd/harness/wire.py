@@ -168,8 +168,12 @@ def request(correlation, operation, body=b"", remaining_ms=10_000, group=0, kind
     return frame(kind, struct.pack("<QIB", correlation, remaining_ms, operation) + body, group=group)
 
 
+#: The optional fields of a read. A node refuses one that does not ask for details.
+WANTS_DETAILS = struct.pack("<HBB", 2, 1, 0)
+
+
 def get_body(name, stale=False):
-    return struct.pack("<BH", stale, len(name)) + name + struct.pack("<Q", 0) + bytes(2)
+    return struct.pack("<BH", stale, len(name)) + name + struct.pack("<Q", 0) + WANTS_DETAILS
 
 
 def list_body(prefix=b"", after=b"", limit=0, stale=False):
@@ -179,12 +183,12 @@ def list_body(prefix=b"", after=b"", limit=0, stale=False):
         + struct.pack("<H", len(after))
         + after
         + struct.pack("<I?", limit, False)
-        + bytes(2)
+        + WANTS_DETAILS
     )
 
 
 def queue_body(name):
-    return struct.pack("<H", len(name)) + name + bytes(2)
+    return struct.pack("<H", len(name)) + name + WANTS_DETAILS
 
 
 def token_body(name, token):

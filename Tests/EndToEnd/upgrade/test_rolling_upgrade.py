@@ -136,9 +136,9 @@ class OldClients:
 def optional_fields(cluster, node):
     """The optional fields of a response that the leader sends through a node."""
     with contextlib.closing(Connection(node.client_address, tls=cluster.identity, timeout=30)) as connection:
-        connection.send(wire.request(1, wire.GET, wire.get_body(b"keyed"), kind=wire.FORWARDABLE_REQUEST))
+        connection.send(wire.request(1, wire.SETTINGS, kind=wire.FORWARDABLE_REQUEST))
         answer = connection.answer(1, 30)
-    return answer["optional_fields"] if answer["kind"] == "lease" else None
+    return answer["optional_fields"] if answer["kind"] == "settings" else None
 
 
 def check_new_fields_reach_clients(cluster, next_program):

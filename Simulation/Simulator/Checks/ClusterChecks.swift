@@ -306,7 +306,9 @@ final class ClusterChecks {
         let catchUpTime = world.plan.transferTime(snapshotBytes: snapshots.largestByteCount)
         lowDisk.sample(world.termOfLeaderWithLowDisk(clusterHealth), catchUpTime: catchUpTime, &world.findings)
         let settledSince = health.healthySince.map { max($0, lastNewFaultAt) }
-        termGrowth.sample(healthySince: settledSince, newestTerm: clusterHealth.newestTerm, &world.findings)
+        termGrowth.sample(
+            healthySince: settledSince, newestTerm: clusterHealth.newestTerm,
+            leaderWithLowDisk: world.leaderWithLowDisk(clusterHealth), &world.findings)
         let passed = min(world.now - lastHealthSampleAt, MajorityHealth.maxSampleGap)
         lastHealthSampleAt = world.now
         electionTimes.recordElectionCount(leaders.count, by: world.now)

@@ -313,6 +313,20 @@ enum ClaimScenarios {
                 livelock.sample(healthySince: 0, newestTerm: Term(2 * second), &$0)
             }
         },
+        .init(nil, "the successor of a leader with a low disk fails at once") {
+            var livelock = TermGrowthCheck()
+            for (second, term, leader) in [(10, 4, nil), (11, 4, 3), (12, 6, nil)] as [(UInt64, UInt64, Int?)] {
+                $0.now = second * 1_000_000_000
+                livelock.sample(healthySince: 0, newestTerm: Term(term), leaderWithLowDisk: leader, &$0)
+            }
+        },
+        .init(.termsStayStable, "leaders with low disks take turns") {
+            var livelock = TermGrowthCheck()
+            for second in 10...20 as ClosedRange<UInt64> {
+                $0.now = second * 1_000_000_000
+                livelock.sample(healthySince: 0, newestTerm: Term(second), leaderWithLowDisk: Int(second % 2), &$0)
+            }
+        },
         .init(.limitsHold, "a table exceeds its limit") {
             ResourceLimits.check(.init(name: "links", value: 8, limit: 7), of: "node 1", &$0)
         },

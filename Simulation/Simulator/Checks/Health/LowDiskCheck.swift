@@ -26,11 +26,15 @@ struct LowDiskCheck {
 }
 
 extension World {
+    /// The process index of the leader, if its disk is low.
+    func leaderWithLowDisk(_ health: ClusterHealth) -> Int? {
+        guard let leader = health.leader else { return nil }
+        return nodes[leader].running?.inPlace { $0.journal.isDiskLow } == true ? leader : nil
+    }
+
     /// The term of the leader, if its disk is low and all other voters are healthy and connected with it.
     func termOfLeaderWithLowDisk(_ health: ClusterHealth) -> Term? {
-        guard let leader = health.leader, nodes[leader].running?.inPlace({ $0.journal.isDiskLow }) == true else {
-            return nil
-        }
+        guard let leader = leaderWithLowDisk(health) else { return nil }
         let others = health.voterGroups.reduce(0, |) & ~(1 << leader)
         return others != 0 && others & health.healthyNodes & health.reachableNodes[leader] == others
             ? health.newestTerm : nil

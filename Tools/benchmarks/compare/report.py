@@ -63,12 +63,7 @@ def findings(rows):
     for workload, title in WORKLOADS.items():
         faster = [row["name"] for row in rows if row["kind"] in (REPLICATED, SINGLE) and ratio(rows[0], row, workload) < 1]
         verdict = f"Leasehold is slower than {' and '.join(faster)}" if faster else "no other system is faster than Leasehold"
-        https = format_ratio(ratio(by_name["Leasehold (HTTPS)"], by_name["Leasehold (TLS)"], workload))
-        tls = format_ratio(ratio(by_name["Leasehold (TLS)"], by_name["Leasehold"], workload))
-        yield (
-            f"- {title}: {verdict}. With TLS, its native protocol reaches {tls} times the rate without TLS. "
-            f"HTTPS reaches {https} times the rate of the native protocol with TLS."
-        )
+        yield f"- {title}: {verdict}."
     for row in rows:
         if row["kind"] == BEFORE:
             present = by_name[row["name"].replace("Before", "Leasehold")]

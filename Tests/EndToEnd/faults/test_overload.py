@@ -30,10 +30,14 @@ TTL = 15
 CPU_PER_CLIENT = 60 * 3 * CORES / (CAPACITY / 2)
 #: Four handshakes of 3 ms, on which the nodes spend up to three quarters of their time, and the same minute.
 TLS_CPU_PER_CLIENT = 4 * 0.003 / 0.75 + 60 * 3 * TLS_CORES / (TLS_CAPACITY / 2)
+#: After a freeze, all clients return at once, and throttled nodes elect several leaders meanwhile.
+CPU_PER_CLIENT_AFTER_FREEZE = 1.5 * CPU_PER_CLIENT
 #: What a node needs there for an accept queue full of abandoned requests.
 CPU_PER_FULL_QUEUE = 0.4
 #: Only a recovery that has stalled takes so long.
 MAX_RECOVERY_SECONDS = 240
+#: A request tries three addresses, and then pauses for at least 0.5 s. A client can have two requests open.
+MAX_DIALS_PER_SECOND = 2 * 3 / 0.5
 
 
 def await_recovery(nodes, fleet, speed, cpu_per_client=CPU_PER_CLIENT, full_queues=0):
@@ -106,7 +110,23 @@ def test_fleet_that_has_lost_all_leases_holds_again_with_little_cpu(nodes, holde
     with paused(*nodes.cluster.running):
         time.sleep(TTL + 5)
         assert holders.held == 0
-    await_recovery(nodes, holders, speed, full_queues=3)
+    await_recovery(nodes, holders, speed, CPU_PER_CLIENT_AFTER_FREEZE, full_queues=3)
+
+
+def test_fleet_backs_off_while_all_nodes_are_down(nodes, line):
+    """A refused connection fails at once, so only the backoff limits the attempts. Slow nodes would limit them too."""
+    fleet = HTTPFleet(line, 100, seconds=1)
+    fleet.await_all(60)
+    victims, before = nodes.cluster.running, fleet.dials
+    for node in victims:
+        node.kill()
+    time.sleep(TTL + 5)
+    rate = (fleet.dials - before) / fleet.clients / (TTL + 5)
+    say(f"each client has tried {rate:.1f} connections a second")
+    assert fleet.held == 0 and 1 <= rate <= MAX_DIALS_PER_SECOND
+    for node in victims:
+        nodes.start(node)
+    fleet.await_all(60)
 
 
 def test_fleet_that_starts_at_once_holds_with_little_cpu(nodes, line, speed):

@@ -99,7 +99,7 @@ class HTTPFleet:
                 env=line.environment | {"GOGC": "300", "GOMAXPROCS": "1"},
                 stdout=subprocess.PIPE,
             )
-            self._reports[process] = [{"held": 0, "lost": 0, "delay": 0}]
+            self._reports[process] = [{"held": 0, "lost": 0, "dials": 0, "delay": 0}]
             threading.Thread(target=self._read, args=[process], daemon=True).start()
 
     def _read(self, process):
@@ -121,6 +121,10 @@ class HTTPFleet:
     @property
     def lost(self):
         return self._total("lost")
+
+    @property
+    def dials(self) -> int:
+        return self._total("dials")
 
     def await_all(self, seconds):
         """Waits until all clients hold their leases, and returns how long that took."""

@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"leasehold.invalid/leasehold"
@@ -24,12 +25,18 @@ var (
 	network  = flag.Int("network", 1, "the clients have addresses in 127.NETWORK.0.0/16")
 	duration = flag.Duration("start", time.Second, "the time over which the clients start")
 
-	addresses, held, lost atomic.Int64
+	addresses, held, lost, dials atomic.Int64
 )
 
 func nextDialer() *net.Dialer {
 	number := addresses.Add(1)
-	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, byte(*network), byte(number/250), byte(1+number%250))}}
+	address := net.IPv4(127, byte(*network), byte(number/250), byte(1+number%250))
+	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: address}, Control: countDial}
+}
+
+func countDial(string, string, syscall.RawConn) error {
+	dials.Add(1)
+	return nil
 }
 
 func lead(name string) {
@@ -66,7 +73,8 @@ func main() {
 	}
 	for output := json.NewEncoder(os.Stdout); ; {
 		delay := measureDelay().Seconds()
-		if err := output.Encode(map[string]any{"held": held.Load(), "lost": lost.Load(), "delay": delay}); err != nil {
+		report := map[string]any{"held": held.Load(), "lost": lost.Load(), "dials": dials.Load(), "delay": delay}
+		if err := output.Encode(report); err != nil {
 			log.Fatal(err)
 		}
 	}

@@ -35,6 +35,34 @@ final class ConnectionTests: XCTestCase {
         XCTAssertEqual(world.violations, [])
     }
 
+    func testPathIsUnhealthyUntilADamagedLengthHasEndedItsConnection() throws {
+        let (world, leader, follower) = world(21)
+        let link = try XCTUnwrap(
+            world.network.links.firstIndex {
+                $0.sides.allSatisfy(\.isOpen)
+                    && $0.sides.map(\.process) == [follower.processIndex, leader.processIndex]
+            })
+        let isOpen = { world.network.links[link].sides[1].isOpen }
+        // The header of a Raft message of half a mebibyte.
+        world.scheduleArrival(link, 1, [0, 0, 8, 0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0, 0, 0], at: world.now)
+        world.network.recordDamage(on: link, toward: 1, arrival: world.now, now: world.now)
+        world.run(for: .milliseconds(500))
+        XCTAssertTrue(isOpen())
+        XCTAssertFalse(world.clusterHealth.isFlawless)
+        XCTAssertTrue(world.run(for: .milliseconds(10_500)) { !isOpen() })
+        XCTAssertTrue(world.clusterHealth.isFlawless)
+    }
+
+    func testDamageThatANodeNeverNoticesIsNoExcuse() {
+        let (world, _, _) = world(21)
+        for link in world.network.links.indices {
+            world.network.recordDamage(on: link, toward: 1, arrival: world.now, now: world.now)
+        }
+        XCTAssertFalse(world.clusterHealth.isFlawless)
+        world.run(for: .seconds(12))
+        XCTAssertTrue(world.clusterHealth.isFlawless)
+    }
+
     func testPeersAreNotNotifiedOfPowerLoss() {
         let (world, leader, follower) = world(22)
         world.crash(follower, losingPower: true)

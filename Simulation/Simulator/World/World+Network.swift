@@ -46,11 +46,10 @@ extension World {
             return holdBack(bytes, link, toward)
         }
         var sent = bytes
-        if state.corruption > 0, !network.links[link].isHTTP,
-            choices.below(10_000, .corruption, process, other, count) < state.corruption
-        {
-            damage(&sent, choices.bits(.corruption, process, other, count))
-        }
+        let isDamaged =
+            state.corruption > 0 && !network.links[link].isHTTP
+            && choices.below(10_000, .corruption, process, other, count) < state.corruption
+        if isDamaged { damage(&sent, choices.bits(.corruption, process, other, count)) }
         var arrival =
             max(now, state.cloggedUntil, processes[process].busyUntil) + packetDelay(process, other, count, state)
         if isLost { arrival += retransmissionDelay(process, other, count, state) }
@@ -61,6 +60,7 @@ extension World {
             arrival = max(arrival, network.links[link].sides[toward].lastArrival)
             network.links[link].sides[toward].lastArrival = arrival
         }
+        if isDamaged { network.recordDamage(on: link, toward: toward, arrival: arrival, now: now) }
         record(.sent, process, other, arrival - now) {
             network.links[link].isHTTP ? HTTPMessage.summary(of: bytes) : PacketDescription.describe(in: bytes)
         }

@@ -42,7 +42,7 @@ ROWS = {
         ("frozen_worst", "Gap of the worst client", format_gap),
     ],
     "From a release to the next holder, in zones": [
-        ("hand_over", "Hold 50 ms, pause 20 ms, TTL 15 s", format_time),
+        ("hand_over", "Hold 50 ms, TTL 15 s", format_time),
         ("hand_over_long", "The same with a TTL of 60 s", format_time),
         ("hand_over_busy", "No hold, no pause, TTL 15 s", format_time),
     ],

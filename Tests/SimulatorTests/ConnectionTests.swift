@@ -53,7 +53,7 @@ final class ConnectionTests: XCTestCase {
         XCTAssertTrue(world.clusterHealth.isFlawless)
     }
 
-    func testDamageThatANodeNeverNoticesIsNoExcuse() {
+    func testPathIsHealthyAfterTheTimeoutOfAFrameEvenIfDamageIsUnnoticed() {
         let (world, _, _) = world(21)
         for link in world.network.links.indices {
             world.network.recordDamage(on: link, toward: 1, arrival: world.now, now: world.now)

@@ -15,9 +15,8 @@ extension SimulatedNetwork {
     /// Whether a process still uses a connection on which another has sent it a damaged packet, and has time to notice.
     func hasUnnoticedDamage(from: Int, to: Int, at now: UInt64) -> Bool {
         damagedDirections.contains { damage in
-            let (sender, receiver) = (
-                links[damage.link].sides[1 - damage.toward], links[damage.link].sides[damage.toward]
-            )
+            let sender = links[damage.link].sides[1 - damage.toward]
+            let receiver = links[damage.link].sides[damage.toward]
             return now < damage.until && sender.process == from && receiver.process == to && receiver.isOpen
         }
     }

@@ -36,7 +36,7 @@ CPU_PER_CLIENT_AFTER_FREEZE = 1.5 * CPU_PER_CLIENT
 CPU_PER_FULL_QUEUE = 0.4
 #: Only a recovery that has stalled takes so long.
 MAX_RECOVERY_SECONDS = 240
-#: A request tries three addresses, and then pauses for at least 0.5 s. A client can have two requests open.
+#: Once its backoff has grown, a request tries three addresses and pauses for 0.5 s or more. A client can have two requests.
 MAX_DIALS_PER_SECOND = 2 * 3 / 0.5
 
 

@@ -136,7 +136,7 @@ def readme_table(measurements):
     table = "\n".join([f"||{heading}|", "|---|" + "--:|" * len(names), *lines])
     conditions = f"with default timeouts, on three nodes that share one disk and {' or '.join(sorted(cores))}"
     clients = (
-        "A dead machine costs Leasehold as much as a freeze, because only the election timeout reveals it.\n"
+        "A dead machine costs Leasehold about a second, because only the election timeout reveals it.\n"
         "The clients are Go libraries, except for the first write. Calls to etcd are retried after 500 ms.\n"
         "ZooKeeper's latencies are those of `go-zookeeper/zk`; its Java library may do better."
     )

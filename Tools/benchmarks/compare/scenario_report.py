@@ -44,7 +44,7 @@ ROWS = {
     "From a release to the next holder, in zones": [
         ("hand_over", "Hold 50 ms, TTL 15 s", format_time),
         ("hand_over_long", "The same with a TTL of 60 s", format_time),
-        ("hand_over_busy", "No hold, no pause, TTL 15 s", format_time),
+        ("hand_over_busy", "No hold, TTL 15 s", format_time),
     ],
     "From a holder's crash to the next holder": [
         ("holder_library", "Library", format_time),

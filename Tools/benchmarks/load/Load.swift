@@ -58,6 +58,7 @@ import Synchronization
         for task in tasks { await task.value }
         try load.printReport()
         _ = readLine()
+        await load.releaseAll()
         await load.client.close(within: .seconds(10))
     }
 
@@ -83,6 +84,13 @@ import Synchronization
                 state.withLock { $0.report.unknown += 1 }
             } catch { return fail("\(name): \(error)") }
         } while !state.withLock({ $0.isStopping })
+    }
+
+    /// Ignores failures, because a test may have stopped the cluster. Such a lease expires.
+    private func releaseAll() async {
+        await withDiscardingTaskGroup { group in
+            for lease in state.withLock({ $0.leases }) { group.addTask { _ = try? await lease.release() } }
+        }
     }
 
     private func nextName() -> String? {

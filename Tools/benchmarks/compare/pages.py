@@ -33,6 +33,7 @@ LINE_LENGTH = 140
 README_ROWS = [
     ("killed_worst", "Worst acquire latency after the leader's process is killed", format_gap),
     ("frozen_worst", "Worst acquire latency after the leader freezes", format_gap),
+    ("Leader unplugged", "Longest gap after the leader's machine dies", format_time),
     ("hand_over", "Handover of a lock between zones (50 ms of work, TTL 15 s)", format_time),
     ("tls_rate", "Acquires per second with TLS", report.format_rate),
     ("new_cluster", "Time to a new cluster's first write", format_time),
@@ -136,7 +137,7 @@ def readme_table(measurements):
     table = "\n".join([f"||{heading}|", "|---|" + "--:|" * len(names), *lines])
     conditions = f"with default timeouts, on three nodes that share one disk and {' or '.join(sorted(cores))}"
     clients = (
-        "A dead machine costs Leasehold about a second, because only the election timeout reveals it.\n"
+        "A dead machine, which only a timeout reveals, is measured once.\n"
         "The clients are Go libraries, except for the first write. Calls to etcd are retried after 500 ms.\n"
         "ZooKeeper's latencies are those of `go-zookeeper/zk`; its Java library may do better."
     )

@@ -75,7 +75,7 @@ def summary(measurement):
     """Returns the table and what follows from it, as Markdown."""
     rows = measurement["figures"]["rows"]
     legend = (
-        "*Ratio* is the rate in the first row divided by the rate in this row: above 1, Leasehold is faster. *Servers* is the "
+        "*Ratio* divides the first row's rate by this row's, in each round: above 1, Leasehold is faster. *Servers* is the "
         "CPU time of all server processes for one acquire or pair, and *Load* is that of the load generator."
     )
     items = "\n".join(textwrap.fill(item, 140, subsequent_indent="  ") for item in findings(rows))

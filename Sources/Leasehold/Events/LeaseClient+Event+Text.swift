@@ -65,7 +65,7 @@ extension LeaseClient.Event: CustomStringConvertible {
             "could not renew lease '\(name)', which is held for another \(remaining); trying again"
         case .ending(let name, _, let reason, let remaining): "lease '\(name)' ends in \(remaining): \(reason)"
         case .dropped(let name, _, _):
-            "lease '\(name)' was dropped without a release, and stays held until the client closes: use withLease"
+            "lease '\(name)' was dropped without a release, and is renewed until the client closes: use withLease"
         case .leftAtClose(let name, _, let remaining):
             "the client has closed, so lease '\(name)' is no longer renewed, and expires in "
                 + "\(formatRemaining(Nanoseconds(remaining))): call release when its work has ended"

@@ -14,6 +14,6 @@ const size_t leasehold_page_size = sizeof page;
 // Tools/scripts/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "script-src 'sha256-Bj9vY4qPFj/SyIl0BWvTACXkXb0QydebKhx6NeGTTfY='; "
+    "script-src 'sha256-MSiJMr2JaOJqBGQYzjh8Y+mtG9WkFt5RYXxSKQ1HOk0='; "
     "style-src 'sha256-GHXKX4mKwrvRw/v+6w2VCEsi7vY8H7bQ3zDLpzhNy7I='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

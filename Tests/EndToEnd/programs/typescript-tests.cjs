@@ -92,6 +92,12 @@ test("a client of the environment reaches no other cluster while a test server r
   }
 });
 
+testWithServer("the end of the server releases a lease from acquire", async ({ client, close }, warnings) => {
+  const lease = await client.acquire("a");
+  await close();
+  assert.deepEqual([lease.validForMs, warnings], [0, []]);
+});
+
 testWithServer("an outage costs a lease, and then ends", async ({ client, pause, resume }) => {
   const lease = await client.acquire("a", { ttlMs: 1000, waitMs: Infinity });
   pause();

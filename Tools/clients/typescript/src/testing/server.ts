@@ -115,7 +115,8 @@ function connect(
   };
   const close = async () => {
     signalNodes("SIGCONT");
-    await client.close();
+    // Unlike `close`, this also ends the leases from `acquire`, which must not outlive their server.
+    await client[Symbol.asyncDispose]();
     requests.close();
     await terminate(child);
     runningTestServers.delete(endpoints);

@@ -1,7 +1,12 @@
 import { AtomicNumber } from "./atomic-number.js";
 
-/** A revocation that adds less time than this loses the lease at once. */
-const MIN_ADDED_TIME_MS = 1000;
+/**
+ * A revocation that adds less time than this loses the lease at once. The share of the TTL covers the allowance for
+ * clock drift, which would otherwise count as added time after a revocation without a grace.
+ */
+function minAddedTimeFor(ttlMs: number): number {
+  return 1000 + ttlMs / 50;
+}
 
 /** Returns how much of a time on the cluster's clock certainly passes on this one. */
 function reducedForDrift(ms: number): number {
@@ -53,8 +58,9 @@ export class Validity {
     const { lossAt } = this.#cells;
     if (remainingMs === undefined || now >= until) return false;
     const addedMs = sentAt + reducedForDrift(remainingMs) - until;
+    const addsTime = addedMs >= minAddedTimeFor(this.#ttlMs);
     // Only the first response counts, whichever thread gets it.
-    if (addedMs >= MIN_ADDED_TIME_MS) lossAt.update((current) => (current === Infinity ? now + addedMs : current));
+    if (addsTime) lossAt.update((current) => (current === Infinity ? now + addedMs : current));
     if (lossAt.get() === Infinity) return false;
     this.extend(sentAt + reducedForDrift(Math.min(this.#ttlMs, remainingMs)), now);
     return true;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { runJob } from "../dist/job.js";
 import { lead } from "../dist/lead.js";
 import { hold, holdOne } from "../dist/scope.js";
+import { Validity } from "../dist/validity.js";
 import { count, fakeSession, grant, healthy, observe, options, refusal, SILENT } from "./fakes.mjs";
 
 /** With the first renewal at 1 s and 2 s of validity left, this adds 7,890 ms: the loss comes at 8,890 ms. */
@@ -39,15 +40,40 @@ test("a revocation postpones the loss by its added time, and later responses add
   assert.deepEqual([losses, lease.signal.reason.revocation.note], [[["revoked", LOSS_AT, 0]], "disks"]);
 });
 
-test("an added time below a second changes nothing", async () => {
+test("an added time below a second plus 2 % of the TTL changes nothing", async () => {
   for (const [remainingMs, isLost] of [
-    [3070, true],
-    [3071, false],
+    [3132, true],
+    [3133, false],
   ]) {
     const { lease } = await startWork({}, { answer: revokedUntil(1000 + remainingMs) });
     assert.equal(lease.isLost, isLost);
   }
 });
+
+for (const [ttlMs, thresholdMs] of [
+  [180_000, 4600],
+  [3_600_000, 73_000],
+  [86_400_000, 1_729_000],
+]) {
+  const reduced = (ms) => (ms * 0.99) / 1.01 - 10;
+  const grantedAtZero = () => Validity.ofGrant(ttlMs, reduced(ttlMs), 0);
+
+  test(`with a TTL of ${ttlMs} ms, a revocation without a grace adds no time`, () => {
+    for (const now of [0, ttlMs / 3, ttlMs * 0.97]) {
+      assert.equal(grantedAtZero().postponeLoss(ttlMs - now, now, now), false);
+    }
+  });
+
+  test(`with a TTL of ${ttlMs} ms, added time begins at ${thresholdMs} ms, and keeps the allowance for drift`, () => {
+    const now = ttlMs / 3;
+    const remainingToAdd = (addedMs) => ((reduced(ttlMs) + addedMs - now + 10) * 1.01) / 0.99;
+    const validity = grantedAtZero();
+    assert.equal(validity.postponeLoss(remainingToAdd(thresholdMs - 1), now, now), false);
+    assert.equal(validity.until, reduced(ttlMs));
+    assert.equal(validity.postponeLoss(remainingToAdd(thresholdMs + 1), now, now), true);
+    assert.equal(Math.round(validity.until), now + thresholdMs + 1);
+  });
+}
 
 test("revoked work is interrupted after its grace, can still save, and is not overdue", async () => {
   for (const graceMs of [undefined, 500]) {

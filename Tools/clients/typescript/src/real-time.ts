@@ -7,7 +7,10 @@ import { runInNewContext } from "node:vm";
 // Jest replaces only the globals. `node:test` also replaces the functions of this module, so keep them now.
 export const { setTimeout, clearTimeout, setImmediate } = timers;
 const uptimeSeconds = process.uptime.bind(process);
-/** Unlike `performance.now`, it has the same origin on all threads. Unlike `process.hrtime`, no fake timers replace it. */
+/**
+ * Unlike `performance.now`, it has the same origin on all threads of Node.js. Unlike `process.hrtime`, no fake timers
+ * replace it.
+ */
 export const monotonicNow = (): number => uptimeSeconds() * 1000;
 // Jest can replace `Date` before any module loads. A new context has the original.
 export const wallNow: () => number = runInNewContext("Date.now");

@@ -124,6 +124,8 @@ export class RenewalThread {
  * It calls `onIdleEnd` when it ends the thread because nothing uses it.
  */
 export function startRenewalThread(onFailure: (error: unknown) => void, onIdleEnd: () => void): RenewalThread {
+  // In Bun and Deno, `process.uptime` begins at zero in each thread, which would make the shared clock run ahead.
+  if (process.versions.bun || process.versions.deno) throw new Error("it needs Node.js");
   const control = new Control();
   const { port1: inbox, port2: reports } = new MessageChannel();
   const workerData: ThreadData = { control: control.memory, clock: PROCESS_CLOCK, reports };

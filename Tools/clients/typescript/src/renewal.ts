@@ -103,7 +103,8 @@ export async function renew<T extends Renewable>(
     const patienceMs = patienceFor(request.ttlMs, validUntil - clock.now());
     const deadline = Math.min(validUntil, clock.now() + Math.max(RENEWAL_TIMEOUT_MS, 4 * patienceMs));
     const options = { patienceMs, deadline, beforeAttempt, onFailure };
-    const { value: results, sentAt } = await requests.send({ ...request, ...options });
+    const { value: results, sentAt, endpoint } = await requests.send({ ...request, ...options });
+    const node = requests.endpoints[endpoint]?.address ?? "";
     const failed: T[] = [];
     batch.forEach((lease, index) => {
       const result = results[index];
@@ -111,6 +112,7 @@ export async function renew<T extends Renewable>(
       const end = codeOf(result) === "denied" ? DENIAL : claimEndOf(result);
       if (grant) lease.extend(sentAt + grant.validForMs);
       if (end) lease.handleClaimEnd(end, sentAt);
+      else if (result instanceof LeaseholdError) lease.recordFailure({ node, endpoint, error: result });
       if (!lease.needsRenewal()) return;
       if (grant || end) observer?.onRenewed(lease);
       else failed.push(lease);

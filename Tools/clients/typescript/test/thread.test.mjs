@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createRequire } from "node:module";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { LeaseholdError } from "../dist/errors.js";
 import { runJob } from "../dist/job.js";
 import { register } from "../dist/registration.js";
 import { holdOne } from "../dist/scope.js";
@@ -11,7 +12,19 @@ import { pause } from "../dist/signals.js";
 import { Control } from "../dist/thread/protocol.js";
 import { RenewalThread } from "../dist/thread/renewal-thread.js";
 import { Scanner } from "../dist/thread/scanner.js";
-import { count, fakeNode, fakeSession, grant, healthy, never, observe, options, refusal, SILENT } from "./fakes.mjs";
+import {
+  count,
+  fakeNode,
+  fakeSession,
+  grant,
+  healthy,
+  never,
+  observe,
+  options,
+  REFUSED,
+  refusal,
+  SILENT,
+} from "./fakes.mjs";
 
 /** A client and its renewal thread, each with its own timers and endpoints. */
 class Process {
@@ -166,6 +179,24 @@ for (const [reason, more, resultOf] of [
       assert.equal(lease.signal.reason.reason, reason);
       assert.ok(process.thread.sent.at(-1).at < 3000);
     }
+  });
+}
+
+const untrusted = () => Promise.reject(new LeaseholdError("untrusted_node", "not trusted"));
+
+for (const [title, resultOf, error] of [
+  ["a failed handshake", untrusted, "not trusted"],
+  ["an error for the claim alone", () => ({ claims: [refusal(503, "overloaded")] }), "overloaded"],
+  ["a refusal that follows silence", ({ at }) => (at < 1500 ? SILENT : REFUSED), "refused"],
+]) {
+  test(`a loss names the failure of the thread's renewals: ${title}`, async () => {
+    const process = new Process(atRenewal(resultOf));
+    const { finish, outcome } = await process.hold();
+    await process.block(60_000);
+    finish();
+    await process.run(20_000);
+    assert.deepEqual([outcome.error.reason, outcome.error.lastAttempt?.error], ["expired_locally", error]);
+    assert.ok(outcome.error.message.endsWith(`: ${error})`));
   });
 }
 
@@ -369,6 +400,19 @@ test("a real thread renews with the ID of the cluster, and lets the process exit
   const { output, sent } = await runBlockingProgram(t, [], 4000);
   assert.deepEqual([output, sent[1].path, sent[1].headers["leasehold-cluster"]], ["", "renew-batch", "c1"]);
 });
+
+for (const runtime of ["bun", "deno"]) {
+  test(`under ${runtime}, the client starts no thread, warns once and works`, async (t) => {
+    const main = `
+      process.versions.${runtime} = "1.0.0";
+      process.on("worker", () => console.log("a thread has started"));
+      const client = connect();
+      for (const name of ["a", "b"]) await client.withLease(name, { ttlMs: 3000 }, () => {});`;
+    const { output, sent } = await runProgram(t, [], 0, main);
+    assert.match(output, /^cannot run the renewal thread.*: it needs Node\.js\n$/);
+    assert.equal(count(sent, "release"), 2);
+  });
+}
 
 test("where no thread can start, the client warns once and works", async (t) => {
   const flag = process.allowedNodeEnvironmentFlags.has("--permission") ? "--permission" : "--experimental-permission";

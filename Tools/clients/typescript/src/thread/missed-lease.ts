@@ -1,5 +1,5 @@
 import type { Clock } from "../clock.js";
-import { type Failure, Failures } from "../failures.js";
+import { type Failure, type FailureKind, Failures, kindOf } from "../failures.js";
 import type { ClaimEnd } from "../policy.js";
 import type { Renewable } from "../renewal.js";
 import type { Claim, StandInReport } from "../tenure.js";
@@ -25,8 +25,8 @@ export class MissedLease implements Renewable {
   readonly #loop: EventLoop;
   #hasEnded = false;
   #isRevoked = false;
-  /** The failures since the validity got this end, and the cause that was last reported. */
-  #outage: { until: number; failures: Failures; cause?: string } | undefined;
+  /** The failures since the validity got this end, and the kind that was last reported. */
+  #outage: { until: number; failures: Failures; reportedKind?: FailureKind } | undefined;
 
   constructor(clock: Clock, slot: Slot, { route, ...claim }: SlotContent, loop: EventLoop) {
     this.route = route;
@@ -64,14 +64,16 @@ export class MissedLease implements Renewable {
     }
   }
 
-  /** Reports only a new cause, because reports pile up for as long as the event loop is blocked. */
+  /** Reports only a new kind of failure, because reports pile up for as long as the event loop is blocked. */
   recordFailure(failure: Failure): void {
     const { until } = this.validity;
     if (this.#outage?.until !== until) this.#outage = { until, failures: new Failures() };
-    this.#outage.failures.record(failure);
-    const lastAttempt = this.#outage.failures.explainLoss();
-    if (!lastAttempt || lastAttempt.cause === this.#outage.cause) return;
-    this.#outage.cause = lastAttempt.cause;
+    const { failures, reportedKind } = this.#outage;
+    failures.record(failure);
+    const kind = kindOf((failures.mostTelling ?? failure).error);
+    const lastAttempt = failures.explainLoss();
+    if (!lastAttempt || kind === reportedKind) return;
+    this.#outage.reportedKind = kind;
     this.#loop.report({ kind: "failed", until, lastAttempt });
   }
 

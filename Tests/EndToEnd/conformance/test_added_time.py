@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness.conformance import Lab
 from harness.driver import HANG_MS, TIMEOUT
 from harness.timing import wait_for
 
@@ -38,6 +39,21 @@ def test_rule03_revoked_work_finishes_and_saves_within_the_added_time(lab):
     assert not tenure.interruption, f"the work was interrupted: {tenure.interruption}"
     assert tenure.valid_at > tenure.stopping_at + 2, "the lease was not usable for longer than its TTL"
     assert lab.record() == "checkpoint", "the work could not save"
+    lab.wait_for_claims(0)
+
+
+@pytest.mark.for_run
+@pytest.mark.timeout(180)
+def test_rule03_revocation_without_a_grace_adds_no_time_to_a_long_ttl(lab: Lab) -> None:
+    """At the first renewal, which comes after 75 s, the allowance for drift alone adds 1.5 s."""
+    ttl = 240
+    grace = {"grace_ms": 500} if lab.library.name == "run" else {}
+    call = lab.start().hold(lab.name, ttl=ttl, finish_ms=50, save_at_end="checkpoint", **grace)
+    tenure = call.started()
+    lab.line.value(None, "revoke", lab.name)
+    wait_for(lambda: tenure.stopping_at or tenure.interruption, ttl / 3 + TIMEOUT, "the stop signal", interval=0.1)
+    assert call.error("lost")["reason"] == "revoked"
+    assert lab.record() is None, "the revocation has added time, in which the work could save"
     lab.wait_for_claims(0)
 
 

@@ -9,7 +9,13 @@ WRONG_CLIENTS_FOR_ADDED_TIME = [
         "rule03_adds_no_time",
         "rule03_revoked_work_finishes_and_saves_within_the_added_time",
         "the work was interrupted",
-        [(ADDED_TIME, "added_time < _MIN_ADDED_TIME", "True")],
+        [(ADDED_TIME, "added_time < _min_added_time(claim.options.ttl)", "True")],
+    ),
+    WrongClient(
+        "rule03_takes_the_drift_for_added_time",
+        "rule03_revocation_without_a_grace_adds_no_time_to_a_long_ttl",
+        "the revocation has added time",
+        [(ADDED_TIME, "1.0 + 0.02 * ttl", "1.0")],
     ),
     WrongClient(
         "rule03_adds_too_much_time",

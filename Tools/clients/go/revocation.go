@@ -7,8 +7,6 @@ import (
 
 const (
 	reasonRevoked = "revoked"
-	// minAddedTime tells a revocation with a grace from one without, whose claim also outlasts the validity a little.
-	minAddedTime = time.Second
 	// validityMargin is the fixed part of the allowance for clock drift.
 	validityMargin = 10 * time.Millisecond
 )
@@ -22,6 +20,10 @@ type postponedLoss struct {
 // allowForDrift converts a time on the clock of the cluster to one that certainly passes earlier on the client's clock.
 func allowForDrift(d time.Duration) time.Duration { return d/101*99 - validityMargin }
 
+// minAddedTime tells a revocation with a grace from one without. The latter also seems to add time: the allowance for
+// drift, which is up to 2 % of the TTL.
+func minAddedTime(ttl time.Duration) time.Duration { return time.Second + ttl/50 }
+
 // postponeLocked reports whether the lease outlasts a loss that a renewal has reported. The renewals then continue, and
 // each extends the validity by one TTL at most, because a holder that is cut off could not hear of "revoke --now".
 func (l *tenure) postponeLocked(loss *Error, status claimStatus, now instant) bool {
@@ -31,7 +33,7 @@ func (l *tenure) postponeLocked(loss *Error, status claimStatus, now instant) bo
 	}
 	if l.postponed == nil {
 		addedTime := status.sentAt + allowForDrift(remaining) - l.validUntil
-		if addedTime < minAddedTime {
+		if addedTime < minAddedTime(l.ttl) {
 			return false
 		}
 		l.postponed = &postponedLoss{loss: loss, at: now + addedTime}

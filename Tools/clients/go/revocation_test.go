@@ -76,16 +76,33 @@ func TestRevocationPostponesTheLossByTheAddedTime(t *testing.T) {
 	}
 }
 
-func TestAddedTimeBelowASecondChangesNothing(t *testing.T) {
-	for end, wantsAddedTime := range map[time.Duration]bool{15 * time.Second: false, 16200 * time.Millisecond: false, 16300 * time.Millisecond: true} {
-		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
-			f.revokeUntil("x", end)
-			c.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
-				<-ctx.Done()
-				expect(t, fmt.Sprint("is usable with an end at ", end), lease.Check() == nil, wantsAddedTime)
-				return nil
+func TestAddedTimeNeedsASecondAndTwoPercentOfTheTTL(t *testing.T) {
+	for ttl, threshold := range map[time.Duration]time.Duration{
+		15 * time.Second: 1300 * time.Millisecond, 3 * time.Minute: 4600 * time.Millisecond, time.Hour: 73 * time.Second,
+	} {
+		// The first renewal shows the revocation. The allowance for drift applies to the time after that renewal.
+		validity := allowForDrift(ttl)
+		renewalAt := nextRenewal(validity, 0, ttl)
+		endThatAdds := func(added time.Duration) time.Duration {
+			return renewalAt + (validity+added+validityMargin-renewalAt)/99*101
+		}
+		for end, wantsAddedTime := range map[time.Duration]bool{
+			ttl: false, // A revocation without a grace.
+			endThatAdds(threshold - 50*time.Millisecond): false,
+			endThatAdds(threshold + 50*time.Millisecond): true,
+		} {
+			simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+				longGrant := strings.Replace(grant("x"), ": 15000,", fmt.Sprintf(": %d,", validity.Milliseconds()), 1)
+				f.on("acquire", fakeReply{status: 200, body: longGrant})
+				err := c.WithLease(t.Context(), "x", Options{TTL: ttl}, func(ctx context.Context, lease Lease) error {
+					f.revokeUntil("x", end)
+					<-ctx.Done()
+					expect(t, fmt.Sprint("is usable with a TTL of ", ttl, " and an end at ", end), lease.Check() == nil, wantsAddedTime)
+					return nil
+				})
+				expect(t, "reason", endReason(err), "revoked")
 			})
-		})
+		}
 	}
 }
 

@@ -1,5 +1,7 @@
 """A revocation with a grace postpones the loss."""
 
+from __future__ import annotations
+
 import asyncio
 from typing import Any
 
@@ -37,9 +39,29 @@ class AddedTimeTests(WorldTest):
         self.assertLess(self.world.now + self.tenure.valid_for(self.world.now), self.claim.deadline)
         self.assertEqual(self.sent("release"), [])
 
-    def test_less_than_a_second_postpones_nothing(self) -> None:
+    def test_short_grace_postpones_nothing(self) -> None:
         self.revoke_work(15.9)
         self.assertEqual((self.seconds_until_loss(), self.work.postponed_loss), (0, None))
+
+    def revoke_long_lease(self, ttl: float, added_time: float | None) -> Hold:
+        """Revokes with the grace that adds this time, or without a grace. Returns when a renewal has shown that."""
+        work = Hold(["a"], options_for("", ttl=ttl))
+        self.finish(self.begin(work))
+        # The allowance for drift applies only to the time after the renewal, when two thirds of the TTL are left.
+        left = ttl * 2 / 3
+        until_renewal = work.tenures[0].valid_until - left - self.world.now
+        grace = 0 if added_time is None else until_renewal + (left + added_time + 0.01) * 1.01 / 0.99
+        self.world.cluster.revoke_with_grace("a", grace)
+        self.assertTrue(self.world.run(ttl / 3 + 1, lambda: work.postponed_loss or work.loss))
+        return work
+
+    def test_added_time_needs_a_second_and_two_percent_of_the_ttl(self) -> None:
+        for ttl, threshold in {15: 1.3, 180: 4.6, 3600: 73.0}.items():
+            for added_time, is_postponed in {None: False, threshold - 0.05: False, threshold + 0.05: True}.items():
+                with self.subTest(ttl=ttl, added_time=added_time):
+                    work = self.revoke_long_lease(ttl, added_time)
+                    self.assertEqual((work.loss is None, work.postponed_loss is not None), (is_postponed,) * 2)
+                    self.end(work)
 
     def test_loss_needs_no_timer(self) -> None:
         self.revoke_work(17)

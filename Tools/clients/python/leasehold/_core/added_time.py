@@ -12,8 +12,13 @@ from .claim import Claim, end_reason
 from .errors import LeaseholdError, parse_revocation
 from .tenure import Ending, Tenure
 
-#: Less added time than this, in seconds, postpones nothing. It is the noise of a revocation without a grace.
-_MIN_ADDED_TIME = 1.0
+
+def _min_added_time(ttl: float) -> float:
+    """Returns the fewest seconds that postpone a loss.
+
+    A revocation without a grace also seems to add time: the allowance for drift, which is up to 2 % of the TTL.
+    """
+    return 1.0 + 0.02 * ttl
 
 
 def _reduce_for_drift(seconds: float) -> float:
@@ -29,7 +34,7 @@ def use_added_time(claim: Claim, tenure: Tenure, error: LeaseholdError, started_
     remaining = remaining_ms / 1000
     if tenure.postponed_loss is None:
         added_time = started_at + _reduce_for_drift(remaining) - (tenure.valid_until + claim.exit_margin)
-        if added_time < _MIN_ADDED_TIME or tenure.ending_for_work(now):
+        if added_time < _min_added_time(claim.options.ttl) or tenure.ending_for_work(now):
             return False
         tenure.postpone_loss(Ending("revoked", True, revocation=parse_revocation(error.details)), now + added_time)
     # A holder that is cut off cannot hear of a later `revoke --now`, so it must stop within one TTL.

@@ -3,7 +3,7 @@
 name: leasehold
 
 x-node: &node
-  image: &image localhost/leasehold:0.3.0
+  image: &image localhost/leasehold:0.4.0
   command: [serve]
   read_only: true
   cap_drop: [ALL]

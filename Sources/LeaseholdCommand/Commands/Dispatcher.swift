@@ -6,7 +6,7 @@ internal import LeaseholdSystem
 
 /// Runs the command lines of `leasehold`.
 package struct Dispatcher: Sendable {
-    package static let version = "0.3.0"
+    package static let version = "0.4.0"
 
     private let program: Program
 

@@ -47,7 +47,7 @@ GO_MODULE = f"""module consumer
 go 1.23
 require (
     github.com/lib/pq v1.10.7
-    leasehold.invalid/leasehold v0.3.0
+    leasehold.invalid/leasehold v0.4.0
 )
 replace github.com/lib/pq => /usr/share/gocode/src/github.com/lib/pq
 replace leasehold.invalid/leasehold => {TOP}/Tools/clients/go

@@ -8,8 +8,8 @@ from harness.deployment import succeed
 from harness.paths import BUILD, TOP
 
 STORED_FORMATS = "Tests/StoredFormats"
-#: Version 0.2.0, the last release that has no tag.
-UNTAGGED_RELEASE = "b81bf2ba44d3b92bf2a2eb935603eace1f2af768"
+#: Version 0.3.0, the last release that has no tag.
+UNTAGGED_RELEASE = "1ccfce61eb628d1b41d237be4a29e5059bed0337"
 
 
 def git(repository, *words):

@@ -11,7 +11,11 @@ from harness.paths import TOP
 
 VERSIONS = sorted(path.name for path in (TOP / STORED_FORMATS).glob("[0-9]*"))
 #: These releases have no tag to compare with, so the test knows the hashes of their folders.
-FROZEN_HASHES = {"0.1.0": "48b9530d7c02ab12432d220b744bc7f427f7a615", "0.2.0": "48c67f44f68f73bb471c21eb01fc9f970eb2b821"}
+FROZEN_HASHES = {
+    "0.1.0": "48b9530d7c02ab12432d220b744bc7f427f7a615",
+    "0.2.0": "48c67f44f68f73bb471c21eb01fc9f970eb2b821",
+    "0.3.0": "bc02e7946c4b6befbaf24de1eacddb62c39e44f8",
+}
 
 
 @pytest.mark.skipif(not (TOP / ".git").exists(), reason="needs the history")

@@ -39,4 +39,4 @@
 package leasehold
 
 // Version is the version of this library.
-const Version = "0.3.0"
+const Version = "0.4.0"

@@ -18,6 +18,7 @@ from harness.gateway import SecureCluster, start_http
 from harness.paths import PROGRAMS
 from harness.shifted_clocks import ShiftedClocks
 from harness.timing import wait_for
+from harness.tls import create
 
 TTL = 3
 #: More steps than any test has time for.
@@ -28,7 +29,7 @@ nightly = pytest.mark.nightly
 class Program:
     """A run of typescript-blocking.mjs. `command` replaces the arguments of `node` that name the program."""
 
-    def __init__(self, lab, addresses=None, command=("main.mjs",), prefix=(), variables=None, **options):
+    def __init__(self, lab, addresses=None, command=("main.mjs",), prefix=(), variables=None, nodejs=20, **options):
         variables = variables or {}
         scheme = "https" if "LEASEHOLD_TLS" in variables else "http"
         endpoints = ",".join(f"{scheme}://{address}" for address in addresses or lab.addresses())
@@ -36,7 +37,7 @@ class Program:
         self._output = pathlib.Path(lab.stage.directory, f"events-{time.monotonic_ns()}")
         with self._output.open("wb") as output:
             self.process = processes.start(
-                [*prefix, packages.installed("languages") / "bin/node", *command, json.dumps(settings)],
+                [*prefix, packages.nodejs_program(nodejs), *command, json.dumps(settings)],
                 stdout=output,
                 cwd=lab.stage.directory,
                 env=os.environ | {"LEASEHOLD_ENDPOINTS": endpoints} | variables,
@@ -132,6 +133,41 @@ def test_thread_uses_the_current_credential(lab):
     file.write_text(new_credential(lab.cluster.admin)[1])
     lab.cluster.admin.value(None, "credential", "revoke", old)
     holder.check_held(2 * TTL)
+
+
+#: The ways to trust a CA: the oldest tested Node.js, its flags, variables and options. SSL_CERT_FILE is the system's store.
+WAYS_TO_TRUST = {
+    "extra": (20, [], {"NODE_EXTRA_CA_CERTS": "trust/ca.crt"}, {}),
+    "openssl": (20, ["--use-openssl-ca"], {}, {}),
+    "openssl_and_extra": (24, [], {"NODE_OPTIONS": "--use-openssl-ca", "NODE_EXTRA_CA_CERTS": "other/ca.crt"}, {}),
+    "system_flag": (24, ["--use-system-ca"], {}, {}),
+    "system_in_node_options": (24, [], {"NODE_OPTIONS": "--use-system-ca"}, {}),
+    "system_variable": (24, [], {"NODE_USE_SYSTEM_CA": "1"}, {}),
+    "replaced_before_client": (24, [], {}, {"caBeforeClient": "trust/ca.crt"}),
+    "replaced_after_client": (24, [], {}, {"caAfterClient": "trust/ca.crt"}),
+}
+
+
+@nightly
+@pytest.mark.parametrize(
+    ("way", "nodejs"),
+    [(way, nodejs) for way, (oldest, *_) in WAYS_TO_TRUST.items() for nodejs in (20, *packages.NEWER_NODEJS) if nodejs >= oldest],
+)
+def test_thread_trusts_the_cas_of_the_program(lab: Lab, way: str, nodejs: int) -> None:
+    _, flags, settings, options = WAYS_TO_TRUST[way]
+    lab.cluster = SecureCluster(lab.stage)
+    create(lab.stage, "other", "--nodes", lab.cluster.endpoints)
+    pathlib.Path(lab.stage.directory, "credential").write_text(new_credential(lab.cluster.admin)[1])
+    variables = {
+        "LEASEHOLD_ENDPOINTS": f"https://{lab.addresses()[0]}",
+        "LEASEHOLD_CREDENTIAL_FILE": "credential",
+        "NODE_EXTRA_CA_CERTS": "",
+        "SSL_CERT_FILE": "trust/ca.crt",
+    }
+    program = Program(
+        lab, command=[*flags, "main.mjs"], variables=variables | settings, nodejs=nodejs, steps=1, stepSeconds=TTL + 1, **options
+    )
+    program.check_succeeded()
 
 
 @nightly

@@ -62,6 +62,8 @@ KUBERNETES = [f"kubernetes-{part}=1.34.3" for part in ("server", "node", "client
 KUBERNETES += ["kubernetes-helm=4.2.0", "etcd=3.4.16", "coredns=1.8.4"]
 #: Compilers and linters for the libraries in Go and TypeScript, from conda-forge.
 LANGUAGES = ["go-nocgo=1.26", "nodejs=20", "typescript=5.9.3", "biome=2.4.8"]
+#: Newer versions of Node.js from conda-forge, for nightly tests. They differ in which settings their threads share.
+NEWER_NODEJS = {24: ["nodejs=24"], 26: ["nodejs=26"]}
 #: From conda-forge, because Debian's version cannot serve S3.
 RCLONE = ["rclone=1.73.3"]
 #: Schedulers for Go and their dependency: each module, and the package of Debian that has its source.
@@ -132,6 +134,15 @@ def rclone_program():
     """Returns the path of `rclone`. It downloads nothing."""
     assert _is_installed("rclone", RCLONE), "rclone is missing: run Tests/EndToEnd/install --nightly"
     return str(BUILD / "rclone/bin/rclone")
+
+
+def nodejs_program(version: int = 20) -> pathlib.Path:
+    """Returns the path of `node` in a major version. It downloads nothing."""
+    if version == 20:
+        return installed("languages") / "bin/node"
+    name = f"nodejs-{version}"
+    assert _is_installed(name, NEWER_NODEJS[version]), f"{name} is missing: run Tests/EndToEnd/install --nightly"
+    return BUILD / name / "bin/node"
 
 
 def node_modules(package):
@@ -245,5 +256,7 @@ if __name__ == "__main__":
     if "--nightly" in sys.argv:
         install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")
         install_programs("rclone", RCLONE, "rclone")
+        for major, nodejs in NEWER_NODEJS.items():
+            install_programs(f"nodejs-{major}", nodejs, f"Node.js {major}")
         install_go_schedulers()
         install_cron()

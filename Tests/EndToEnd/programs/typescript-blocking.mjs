@@ -3,14 +3,17 @@
 //   node typescript-blocking.mjs '{"name": "a", "steps": 3, "stepSeconds": 0.1, "verb": "withLease", "ttlMs": 3000}'
 
 import { execSync } from "node:child_process";
-import { writeSync } from "node:fs";
+import { readFileSync, writeSync } from "node:fs";
+import tls from "node:tls";
 import { Client } from "leasehold";
 
-const { name, steps, stepSeconds, verb, ...options } = JSON.parse(process.argv[2]);
+const { name, steps, stepSeconds, verb, caBeforeClient, caAfterClient, ...options } = JSON.parse(process.argv[2]);
 
 const now = () => Number(process.hrtime.bigint()) / 1e9;
 const print = (event, keys) => writeSync(1, `${JSON.stringify({ event, time: now(), ...keys })}\n`);
+if (caBeforeClient) tls.setDefaultCACertificates([readFileSync(caBeforeClient)]);
 const client = new Client({ onWarning: ({ message }) => print("warning", { message }) });
+if (caAfterClient) tls.setDefaultCACertificates([readFileSync(caAfterClient)]);
 
 function work({ check, stopping }) {
   print("started");

@@ -34,6 +34,8 @@ export interface StandIn {
   readonly hangsAt: AtomicNumber;
   /** Calls `handleReport` with all that the thread has reported so far. */
   receiveReports(): void;
+  /** Sends the program's default CAs to the thread, if the lease needs them and they have changed. */
+  shareCAs(): void;
   /** From now on, the thread cannot change the validity. */
   end(): void;
 }
@@ -158,6 +160,8 @@ export class Tenure implements Renewable {
 
   extend(validUntil: number): void {
     if (this.isHeld()) this.validity.extend(validUntil, this.#clock.now());
+    // A leader's work can outlast a rotation of the CA.
+    this.standIn?.shareCAs();
   }
 
   /** Loses the lease, unless it was revoked with added time. `sentAt` must not be later than the answered attempt. */

@@ -31,17 +31,19 @@ class Process {
   #isPinged = false;
   #handle;
   orders = [];
+  receivedCAs = [];
   /** How often the thread has closed the connections of a route. */
   disconnects = 0;
   isTerminated = false;
 
-  constructor(answer = healthy, loopOptions = {}) {
+  constructor(answer = healthy, { usesDefaultCAs, caStore, ...loopOptions } = {}) {
     const control = new Control();
     const reports = [];
     this.thread = fakeSession(answer);
     this.thread.session.requests.close = () => this.disconnects++;
     const scanner = new Scanner(this.thread.clock, control, {
       connect: () => this.thread.session.requests,
+      receiveDefaultCAs: (certificates) => this.receivedCAs.push(certificates),
       ping: () => {
         this.#isPinged = true;
       },
@@ -59,8 +61,9 @@ class Process {
       close: () => this.#handle.releaseRoute(route),
     };
     this.loop = fakeSession(answer, { thread, ...loopOptions });
-    this.#handle = new RenewalThread(this.loop.clock, control, { send, receive: () => reports.shift(), terminate });
-    const route = this.#handle.retainRoute({}, {});
+    const port = { send, receive: () => reports.shift(), terminate };
+    this.#handle = new RenewalThread(this.loop.clock, control, port, caStore);
+    const route = this.#handle.retainRoute({ usesDefaultCAs }, {});
   }
 
   /** Lets another client use the thread, and returns the function that closes it. */
@@ -355,6 +358,26 @@ test("the thread closes the connections of a route that is replaced or no longer
   await process.run(0);
   await process.loop.session.close(0);
   assert.deepEqual([process.disconnects, process.orders.at(-1)], [2, { kind: "removeRoute", number: 0 }]);
+});
+
+test("the thread gets the default CAs once, and replaced ones with the next lease or renewal", async () => {
+  let certificates = ["first"];
+  const process = new Process(healthy, { usesDefaultCAs: true, caStore: { getCACertificates: () => certificates } });
+  await process.hold();
+  await process.hold({}, "b");
+  await process.run(2000);
+  certificates = ["second"];
+  await process.hold({}, "c");
+  certificates = ["third"];
+  await process.run(1000);
+  assert.deepEqual(process.receivedCAs, [["first"], ["second"], ["third"]]);
+});
+
+test("the thread gets no default CAs for a client that does not use them", async () => {
+  const process = new Process(healthy, { usesDefaultCAs: false, caStore: { getCACertificates: () => ["first"] } });
+  await process.hold();
+  await process.run(2000);
+  assert.deepEqual(process.receivedCAs, []);
 });
 
 /** Runs a program that has `connect` and `block`. Resolves to its output, and to its requests. */

@@ -71,7 +71,9 @@ export class ThreadLink {
     if (known && known.cluster === cluster && hasSameFiles) return known.shared;
     const { hasDefaultEndpoints, hasURLs, tls, credentialFile } = this.#settings;
     const endpoints = this.#settings.endpoints.map(({ href }) => href);
-    const route = { endpoints, hasDefaultEndpoints, hasURLs, tls, credentialFile, timeoutMs: this.#timeoutMs, cluster };
+    const timeoutMs = this.#timeoutMs;
+    const usesDefaultCAs = tls === undefined && endpoints.some((url) => url.startsWith("https:"));
+    const route = { endpoints, hasDefaultEndpoints, hasURLs, tls, credentialFile, timeoutMs, cluster, usesDefaultCAs };
     const shared = running.retainRoute(route, lastGood);
     this.#releaseRoute();
     this.#route = { shared, cluster, lastGood };

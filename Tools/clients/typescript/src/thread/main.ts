@@ -8,6 +8,7 @@ import { monotonicNow, wallNow } from "../real-time.js";
 import { Requests } from "../requests.js";
 import { Control, type Order, type Route, type ThreadData } from "./protocol.js";
 import { Scanner } from "./scanner.js";
+import { CA_STORE, createCAReceiver } from "./trust.js";
 
 const data: ThreadData = workerData;
 const eventLoop = parentPort as MessagePort;
@@ -25,6 +26,7 @@ function connect(route: Route, lastGood: IdentityFiles): Requests {
 
 const scanner = new Scanner(clock, new Control(data.control), {
   connect,
+  receiveDefaultCAs: createCAReceiver(CA_STORE),
   ping: () => eventLoop.postMessage(undefined),
   report: (report) => data.reports.postMessage(report),
 });

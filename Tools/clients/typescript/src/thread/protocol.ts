@@ -36,6 +36,8 @@ export interface Route extends Pick<Settings, "hasDefaultEndpoints" | "hasURLs" 
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;
   readonly cluster: string | undefined;
+  /** Whether an endpoint uses TLS, and the client has no `ca.crt`. */
+  readonly usesDefaultCAs: boolean;
 }
 
 /** A message to the thread. */
@@ -43,6 +45,7 @@ export type Order =
   | { kind: "page"; page: SharedArrayBuffer }
   | { kind: "route"; number: number; route: Route; lastGood: IdentityFiles }
   | { kind: "removeRoute"; number: number }
+  | { kind: "defaultCAs"; certificates: readonly string[] }
   | { kind: "scan"; at: number };
 
 /** A message about a lease. Its slot may have another claim by the time it is read. */

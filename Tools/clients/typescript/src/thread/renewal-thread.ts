@@ -7,6 +7,7 @@ import type { Tenure } from "../tenure.js";
 import { Control, type Order, type Report, type Route, type ThreadData } from "./protocol.js";
 import { createPage, type Slot, slotsOf, toleranceFor } from "./slot.js";
 import { THREAD_SOURCE } from "./source.js";
+import { CA_STORE, type CAStore, systemCAVariables } from "./trust.js";
 
 /** How long an unused thread stays, so that a program with a client for each lock does not start one each time. */
 const IDLE_DELAY_MS = 5000;
@@ -23,6 +24,7 @@ export interface ThreadPort {
 export interface SharedRoute {
   readonly key: string;
   readonly number: number;
+  readonly usesDefaultCAs: boolean;
   /** The open clients and the slots that use it. */
   userCount: number;
 }
@@ -32,24 +34,28 @@ export class RenewalThread {
   readonly #clock: Clock;
   readonly #control: Control;
   readonly #port: ThreadPort;
+  readonly #caStore: CAStore | undefined;
   readonly #routes = new Map<string, SharedRoute>();
   /** The lease in each slot. */
   readonly #tenures: (Tenure | undefined)[] = [];
   readonly #freeSlots: Slot[] = [];
+  #sentCAs: readonly string[] | undefined;
   #reportCount = 0;
   #nextRouteNumber = 0;
   #cancelIdleTimer = doNothing;
 
-  constructor(clock: Clock, control: Control, port: ThreadPort) {
+  constructor(clock: Clock, control: Control, port: ThreadPort, caStore: CAStore | undefined = CA_STORE) {
     this.#clock = clock;
     this.#control = control;
     this.#port = port;
+    this.#caStore = caStore;
   }
 
   /** Sends a route to the thread, which keeps running at least until the matching `releaseRoute`. */
   retainRoute(route: Route, lastGood: IdentityFiles): SharedRoute {
     const key = JSON.stringify(route);
-    const shared = this.#routes.get(key) ?? { key, number: this.#nextRouteNumber++, userCount: 0 };
+    const { usesDefaultCAs } = route;
+    const shared = this.#routes.get(key) ?? { key, number: this.#nextRouteNumber++, usesDefaultCAs, userCount: 0 };
     shared.userCount++;
     this.#routes.set(key, shared);
     this.#cancelIdleTimer();
@@ -69,6 +75,8 @@ export class RenewalThread {
   /** Lets the thread renew a lease until the renewals of its tenure end. */
   add(tenure: Tenure, route: SharedRoute, hangsAt: number): void {
     const { name, claim, ttlMs } = tenure.claim;
+    const shareCAs = route.usesDefaultCAs ? this.#shareCAs : doNothing;
+    shareCAs();
     const slot = this.#takeSlot();
     route.userCount++;
     slot.fill({ route: route.number, name, claim, ttlMs });
@@ -78,6 +86,7 @@ export class RenewalThread {
     tenure.standIn = {
       hangsAt: slot.hangsAt,
       receiveReports: this.#receiveReports,
+      shareCAs,
       end: () => {
         tenure.validity.moveTo(ownCells);
         this.#tenures[slot.index] = undefined;
@@ -104,6 +113,13 @@ export class RenewalThread {
       const tenure = this.#tenures[report.slot];
       if (tenure?.claim.claim === report.claim) tenure.handleReport(report);
     }
+  };
+
+  readonly #shareCAs = (): void => {
+    const certificates = this.#caStore?.getCACertificates("default");
+    if (!certificates || certificates === this.#sentCAs) return;
+    this.#sentCAs = certificates;
+    this.#port.send({ kind: "defaultCAs", certificates });
   };
 
   #takeSlot(): Slot {
@@ -136,7 +152,7 @@ export function startRenewalThread(onFailure: (error: unknown) => void, onIdleEn
     transferList: [reports],
     // The thread would otherwise inherit the preloads of the program, from its flags and from NODE_OPTIONS.
     execArgv: [],
-    env: {},
+    env: systemCAVariables(process.execArgv, process.env),
     // Node.js would otherwise open the standard streams of the process, which makes its pipes non-blocking.
     stdout: true,
     stderr: true,

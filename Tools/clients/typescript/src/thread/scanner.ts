@@ -10,6 +10,7 @@ import { type Slot, slotsOf, toleranceFor } from "./slot.js";
 /** The effects of a scanner. */
 export interface ScannerShell {
   connect(route: Route, lastGood: IdentityFiles): Requests;
+  receiveDefaultCAs(certificates: readonly string[]): void;
   /** Makes the event loop clear `pingedAt` and read the reports, as soon as it runs. */
   ping(): void;
   report(report: Report): void;
@@ -42,6 +43,8 @@ export class Scanner {
       this.#routes.get(order.number)?.requests?.close();
       if (order.kind === "route") this.#routes.set(order.number, order);
       else this.#routes.delete(order.number);
+    } else if (order.kind === "defaultCAs") {
+      this.#shell.receiveDefaultCAs(order.certificates);
     } else if (order.kind === "scan") {
       this.#scheduleScan(order.at);
     } else {

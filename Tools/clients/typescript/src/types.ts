@@ -98,7 +98,8 @@ export interface WorkOptions extends HolderOptions {
   progressTimeoutMs?: number | undefined;
   /**
    * What happens at a loss, even if the work has returned: a call of this function, or the exit of the process with
-   * status 79. Default: `"wait"`, which only warns if the work still runs after 10 s.
+   * status 79. Default: `"wait"`, which only warns if the work still runs after 10 s. It runs on the event loop, so
+   * it cannot end a synchronous step.
    */
   onLoss?: "wait" | "exit" | ((loss: LeaseLostError) => unknown) | undefined;
   /** Delays `onLoss`, which then acts only if the work still runs. Default: 0, or 10,000 for `"wait"`. */

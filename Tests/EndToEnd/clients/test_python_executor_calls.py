@@ -1,7 +1,9 @@
-"""The release of an asyncio program waits for the executor calls that were cancelled with its work."""
+"""The release of an asyncio program waits for the executor calls and child processes that its cancelled work leaves running."""
 
 import itertools
+import os
 import pathlib
+import re
 import signal
 import sys
 import time
@@ -97,7 +99,7 @@ def test_cancelled_block_keeps_its_lease_until_the_step_returns(cluster: Cluster
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("loop", LOOPS)
-@pytest.mark.parametrize("executor", ["to_thread", "threads", "processes", "sync_to_async"])
+@pytest.mark.parametrize("executor", ["to_thread", "threads", "processes", "sync_to_async", "shielded", "child"])
 def test_rebalance_waits_for_the_step(cluster: Cluster, name: str, loop: str, executor: str) -> None:
     owner = Program(cluster, name, 3 * TTL + 1, loop, executor, "partitions")
     wait_for(lambda: len(owner.events("begin")) == 2, TIMEOUT, "the steps of both partitions")
@@ -121,6 +123,31 @@ def test_end_of_the_program_releases_after_the_step(cluster: Cluster, name: str,
     assert (holder.process.wait(TIMEOUT), holder.log.read_text()) == (0, "")
     if number == signal.SIGTERM:
         assert holder.time_of("closed") > holder.time_of("end"), "close has not waited for the step"
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("loop", LOOPS)
+def test_close_releases_after_the_child(cluster: Cluster, name: str, loop: str) -> None:
+    holder = Program(cluster, name, STEP, loop, "child")
+    holder.time_of("begin")
+    holder.process.terminate()
+    check_handover(cluster, holder, Program(cluster, name, ENDLESS), name)
+    assert (holder.process.wait(TIMEOUT), holder.log.read_text()) == (0, "")
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("loop", LOOPS)
+def test_endless_child_delays_the_release_by_ten_seconds_and_causes_no_exit(cluster: Cluster, name: str, loop: str) -> None:
+    holder = Program(cluster, name, ENDLESS, loop, "child", "exiting")
+    successor = queue_successor(cluster, holder)
+    holder.process.send_signal(signal.SIGHUP)
+    assert successor.time_of("begin") - holder.time_of("cancelled") >= 10
+    assert end_reason(cluster, name) == "released"
+    warning = wait_for(lambda: re.search(r"the child process (\d+)", holder.log.read_text()), TIMEOUT, "the warning")
+    # This fails if the child has ended.
+    os.kill(int(warning[1]), signal.SIGKILL)
+    holder.process.terminate()
+    assert holder.process.wait(TIMEOUT) == 0
 
 
 @pytest.mark.nightly

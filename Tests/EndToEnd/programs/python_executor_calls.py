@@ -1,4 +1,4 @@
-"""An asyncio program whose work is a blocking step in an executor. It writes each event with the monotonic time.
+"""An asyncio program whose work is a step in an executor or a child process. It writes each event with the monotonic time.
 
 Usage: python_executor_calls.py asyncio|uvloop EXECUTOR WORK NAME SECONDS
 SIGTERM closes the client, SIGHUP cancels the work, SIGUSR1 lets the main task return, and SIGUSR2 calls `sys.exit`.
@@ -18,6 +18,13 @@ import leasehold
 
 TTL = 2
 LOOP, EXECUTOR, WORK, NAME, SECONDS = sys.argv[1:]
+#: Does what `step` does.
+CHILD = """
+import os, sys, time
+os.write(1, f"begin {sys.argv[1]} {time.monotonic()}\\n".encode())
+time.sleep(float(sys.argv[2]))
+os.write(1, f"end {sys.argv[1]} {time.monotonic()}\\n".encode())
+"""
 
 
 def report(event: str, name: str) -> None:
@@ -50,6 +57,11 @@ async def work(lease: leasehold.AsyncLease) -> None:
     try:
         if EXECUTOR == "to_thread":
             await asyncio.to_thread(step, lease.name)
+        elif EXECUTOR == "shielded":
+            await asyncio.shield(asyncio.to_thread(step, lease.name))
+        elif EXECUTOR == "child":
+            child = await asyncio.create_subprocess_exec(sys.executable, "-c", CHILD, lease.name, SECONDS)
+            await child.wait()
         elif EXECUTOR == "sync_to_async":
             from asgiref.sync import sync_to_async
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
-from concurrent.futures import Future
 from types import FrameType
 from typing import Any, Callable, Generic, Sequence, TypeVar, cast
 
@@ -22,9 +21,9 @@ from ._core.hold import Hold, Outcome, WorkState
 from ._core.membership import Membership
 from ._core.messages import Completed
 from ._core.tenure import Ending, Tenure
-from ._executor_calls import abandoned_calls, call_when_done, watch_executor_calls
 from ._failures import failure_reason
 from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, BaseLease, Lease, Partition, Registration
+from ._leftovers import Leftovers, call_when_done, find_leftovers, watch_event_loop
 from ._runtime import wake_listeners
 from ._scope import Scope, Subject, TaskCanceller, cancel_requests
 from ._session import Command, Session
@@ -46,6 +45,8 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     #: The frame and the instruction that have called `__enter__`. The activity must not keep the frame, or its
     #: variables would keep a dropped block alive.
     _entry: tuple[FrameType | None, int] | None = None
+    #: Whether the task of this block was cancelled, even if the work has caught that or raised another error.
+    _was_task_cancelled = False
 
     def _run_as_child(self) -> None:
         """Lets only the cancellation of the calling task count as a cancellation of the work.
@@ -92,6 +93,7 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self._activity.listeners.discard(self._canceller)
         has_cancelled, was_cancelled = self._canceller.finish()
+        self._was_task_cancelled = has_cancelled or (was_cancelled and self._parent is None)
         if self._parent is not None:
             was_cancelled = cancel_requests(self._parent[0]) > self._parent[1]
         await self._end_async(self._finish(error, was_cancelled), error)
@@ -150,11 +152,10 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
     """Holds leases."""
 
     _started_at = 0.0
-    #: The executor calls for which the release waits.
-    _abandoned_calls: Sequence[Future[Any]] = ()
+    _leftovers = Leftovers()
 
     def _identify(self, thread: Any, task: asyncio.Task[Any] | None) -> Caller:
-        watch_executor_calls()
+        watch_event_loop()
         return identify(thread, task, self._activity)
 
     def _stop_work(self) -> bool:
@@ -190,9 +191,10 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
             claim.failure_reason = reason
         # Work that returns by itself has given its calls up on purpose, for example after a timeout.
         has_returned = is_undisturbed and error is None and ending is None
-        if hold.executor_calls and not has_returned:
-            self._abandoned_calls = abandoned_calls(hold)
-            hold.outlives_block = bool(self._abandoned_calls)
+        if (hold.executor_calls or hold.children) and not has_returned:
+            was_task_cancelled = self._was_task_cancelled or isinstance(error, asyncio.CancelledError)
+            self._leftovers = find_leftovers(hold, has_raised=error is not None, was_cancelled=was_task_cancelled)
+            hold.outlives_block = bool(self._leftovers.cancelled_calls or self._leftovers.background_work)
         loss = self._first_loss(lambda tenure: tenure.finish(now, keeps_renewals=hold.outlives_block))
         wake_listeners(hold)
         if any(tenure.is_transferred for tenure in hold.tenures):
@@ -212,13 +214,18 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
         end, session, hold = super()._end_command(seconds), self._session, self._activity
         if not hold.outlives_block:
             return end
+        cancelled_calls, background_work = self._leftovers
+        block_ended_at = _system.now()
+
+        def await_background_work(core: Core, ticket: Any, now: float) -> None:
+            hold.await_background_work(background_work, block_ended_at, functools.partial(end, core, None), now)
 
         def leave_block(core: Core, ticket: Any, now: float) -> None:
             hold.outlive_block(now)
             if ticket is not None:
                 core.effects.append(Completed(ticket))
 
-        call_when_done(self._abandoned_calls, lambda: session.notify(end))
+        call_when_done(cancelled_calls, lambda: session.notify(await_background_work))
         return leave_block
 
     def _stop_cause(self, error: BaseException | None, is_undisturbed: bool) -> str | None:

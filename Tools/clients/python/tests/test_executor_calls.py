@@ -12,13 +12,13 @@ import threading
 from typing import Any, Awaitable, Callable
 from unittest import mock
 
-from leasehold import FOREVER, AsyncClient, LeaseholdError, LeaseLostError, _executor_calls, _runtime, _work
+from leasehold import FOREVER, AsyncClient, LeaseholdError, LeaseLostError, _leftovers, _runtime, _work
 
 from test_asyncio import counts_cancellations, forever, in_loop
 from test_client import HANG, ClientTest
 
 
-class ExecutorCallTests(ClientTest):
+class LeftoverTest(ClientTest):
     def setUp(self) -> None:
         super().setUp()
         self.client, self.log = AsyncClient(self.endpoint), mock.Mock()
@@ -68,6 +68,13 @@ class ExecutorCallTests(ClientTest):
         self.may_return.set()
         await self.until(lambda: not self.cluster.live())
 
+    async def keep_time_running(self) -> None:
+        while True:
+            self.advance(0.1)
+            await asyncio.sleep(0.01)
+
+
+class ExecutorCallTests(LeftoverTest):
     @in_loop
     async def test_block_ends_at_its_cancellation_and_only_the_release_waits(self) -> None:
         await self.cancel(await self.start_block())
@@ -111,11 +118,6 @@ class ExecutorCallTests(ClientTest):
         await leave_call()
         await self.client.close()
         self.assertEqual((self.may_return.is_set(), self.cluster.live()), (True, []))
-
-    async def keep_time_running(self) -> None:
-        while True:
-            self.advance(0.1)
-            await asyncio.sleep(0.01)
 
     @in_loop
     async def test_progress_timeout_lets_the_lease_expire(self) -> None:
@@ -178,16 +180,6 @@ class ExecutorCallTests(ClientTest):
         await self.cancel(other)
         await self.cancel(task)
         self.assertEqual((self.cluster.live(), self.lease._hold.executor_calls), ([], {}))
-        self.may_return.set()
-
-    @in_loop
-    async def test_call_that_is_not_cancelled_delays_nothing(self) -> None:
-        async def body(_: Any) -> None:
-            asyncio.get_running_loop().run_in_executor(None, self.step)
-            await forever()
-
-        await self.cancel(await self.start_block(body))
-        self.assertEqual(self.cluster.live(), [])
         self.may_return.set()
 
     @in_loop
@@ -270,4 +262,4 @@ class ExecutorCallTests(ClientTest):
         earlier.assert_called_with(None, int)
 
     def test_default_executor_can_pickle_a_recorded_function(self) -> None:
-        self.assertEqual(pickle.loads(pickle.dumps(_executor_calls._RecordingFunction(divmod)))(7, 2), (3, 1))
+        self.assertEqual(pickle.loads(pickle.dumps(_leftovers._RecordingFunction(divmod)))(7, 2), (3, 1))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 import functools
 import math
-from typing import Any, NamedTuple, Sequence
+from typing import Any, Callable, NamedTuple, Sequence
 
 from . import calls
 from .activity import Activity
@@ -27,6 +27,9 @@ _RETURN_TIMEOUT = 1.0
 _FIRST_WARNING_INTERVAL, _MAX_WARNING_INTERVAL = 10.0, 3600.0
 #: After how many seconds the client warns that it is still trying to record the success of a job.
 _SLOW_SUCCESS_SECONDS = 5.0
+#: For how many seconds after the end of its block a release waits for background work, and how often it looks.
+_BACKGROUND_TIMEOUT = 10.0
+_BACKGROUND_POLL_INTERVAL = 0.1
 
 
 class WorkState(enum.Enum):
@@ -60,6 +63,14 @@ class Outcome(NamedTuple):
         return self.state in (WorkState.FAILED, WorkState.HUNG)
 
 
+class BackgroundWork(NamedTuple):
+    """A child process, or an executor call that was not cancelled. It may be an idle helper that never ends."""
+
+    description: str
+    #: Any thread can call it. It neither blocks nor raises.
+    has_ended: Callable[[], bool]
+
+
 class Hold(Activity):
     """One or several leases with the same options. They are acquired in the byte order of their names.
 
@@ -76,8 +87,9 @@ class Hold(Activity):
         self.progress_at = math.inf
         #: The driver's task that has begun a transfer.
         self.transferring_task: Any = None
-        #: The driver's unfinished calls on other threads that have begun inside the block, each with its future.
+        #: The driver's unfinished calls on other threads, and its child processes, that have begun inside the block.
         self.executor_calls: dict[Any, Any] = {}
+        self.children: dict[Any, BackgroundWork] = {}
         #: Only the caller sets it. Its state is final before the end.
         self.outcome = Outcome()
         #: The first loss that the core has noticed. Any thread can read it.
@@ -90,6 +102,8 @@ class Hold(Activity):
         self._pause = pause
         self._is_stopping = self._is_overdue = self._is_exiting = False
         self._has_grace_ended = False
+        #: Whether the work can still become overdue or hang.
+        self._is_supervised = True
         self._asked_to_stop_at = math.inf
         #: The leases that are still renewed for overdue work.
         self._overdue_names: list[str] = []
@@ -116,8 +130,8 @@ class Hold(Activity):
             self._acquire_first(now)
 
     def end(self, now: float) -> None:
-        stop_timers = (self._interrupt_revoked, self._end_grace, self._handle_overdue_work, self._warn_of_overdue_work)
-        for timer in (self._acquire_first, self._check_progress, *stop_timers, self._apply_loss_policy):
+        self._end_supervision()
+        for timer in (self._acquire_first, self._interrupt_revoked, self._apply_loss_policy):
             self.core.timers.discard(timer)
         if self._ticket is not None:
             self._fail(LeaseholdError("stopped", f"the wait for {self.names[0]} was given up"), now)
@@ -131,6 +145,43 @@ class Hold(Activity):
         # A revocation alone makes no work overdue. The grace then begins at the loss.
         if self.postponed_loss is None:
             self._begin_grace(now)
+
+    def await_background_work(
+        self, background_work: Sequence[BackgroundWork], block_ended_at: float, end: Callable[[float], None], now: float
+    ) -> None:
+        """Calls `end` with the time when the background work has ended, or has had its time.
+
+        The block's own work has returned by now. An idle helper must not count as overdue or hung, because a loss
+        policy could then end a healthy process.
+        """
+        remaining = list(background_work)
+        deadline = block_ended_at + _BACKGROUND_TIMEOUT
+
+        def poll(now: float) -> None:
+            while remaining and remaining[-1].has_ended():
+                remaining.pop()
+            if remaining and now < deadline:
+                return self.core.timers.set(poll, min(deadline, now + _BACKGROUND_POLL_INTERVAL))
+            if running := [work.description for work in remaining if not work.has_ended()]:
+                self._warn_of_background_work(running, now - block_ended_at)
+            end(now)
+
+        self._end_supervision()
+        poll(now)
+
+    def _warn_of_background_work(self, descriptions: Sequence[str], seconds: float) -> None:
+        names = ", ".join(f'"{name}"' for name in self.names)
+        text = (
+            f"releasing {names} although work that the block has started is still running {seconds:.0f} s after its "
+            f"end: {', '.join(descriptions)}; that work can run beside the next holder, so end it in `finally`, or "
+            "start it outside the block if it needs no lease"
+        )
+        self.core.effects.append(Notice(text))
+
+    def _end_supervision(self) -> None:
+        self._is_supervised = False
+        for timer in (self._check_progress, self._end_grace, self._handle_overdue_work, self._warn_of_overdue_work):
+            self.core.timers.discard(timer)
 
     def handle_cleanup_end(self, now: float) -> None:
         self.core.timers.discard(self._warn_of_slow_success)
@@ -297,7 +348,7 @@ class Hold(Activity):
         self.core.effects.append(Changed(self))
 
     def _begin_grace(self, now: float) -> None:
-        if self._is_stopping or not self.delays_close:
+        if self._is_stopping or not self._is_supervised or not self.delays_close:
             return
         self._is_stopping = True
         self._asked_to_stop_at = now

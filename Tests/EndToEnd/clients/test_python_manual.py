@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import signal
 import sys
 import tomllib
 
@@ -18,8 +19,8 @@ from harness.timing import wait_for
 #: Each example, and what it prints.
 OUTPUTS = {
     "acquire": (example("python-acquire"), ["the token is current"]),
+    "async-child": (example("python-async-child"), ["exit status 0"]),
     "async-leader": (example("python-async-leader"), ["leading with token"]),
-    "async-tasks": (example("python-async-tasks"), ["sending invoices\nsending reminders"]),
     "watch": (example("python-watch"), ["held: []", "granted reports/daily\nreleased reports/daily"]),
     "uninterruptible": (example("python-uninterruptible"), ["solved"]),
     "start": (example("python-start"), ["writing invoice 2 with token"]),
@@ -42,6 +43,22 @@ def test_example_does_its_work_and_leaves_no_lease(address, stage, code, expecte
     if "client.lead(" in code:
         process.terminate()
     assert (process.wait(timeout=30), errors.read_text()) == (0, ""), "exit status and errors"
+    assert Caller(address).get(API + "leases")["leases"] == []
+
+
+def test_cancelled_example_terminates_its_child(address: str, stage: Stage) -> None:
+    code = example("python-async-child").replace('"0.2"', '"300"')
+    output, errors = pathlib.Path(stage.directory, "output.log"), pathlib.Path(stage.directory, "errors.log")
+    with open(output, "wb") as out, open(errors, "wb") as err:
+        variables = environment(LEASEHOLD_ENDPOINTS=f"http://{address}")
+        process = processes.start([sys.executable, "-B", "-c", code], stdout=out, stderr=err, env=variables)
+    wait_for(lambda: output.read_text().endswith("\n"), 30, "the start of the child")
+    # `asyncio.run` cancels its task. The child does not get this signal.
+    process.send_signal(signal.SIGINT)
+    assert process.wait(timeout=30) == -signal.SIGINT
+    with pytest.raises(ProcessLookupError):
+        os.kill(int(output.read_text().split()[1]), 0)
+    assert "releasing" not in errors.read_text()
     assert Caller(address).get(API + "leases")["leases"] == []
 
 

@@ -142,9 +142,10 @@ struct Guardian: ~Copyable {
     /// Ends the wait if no process is left in the command's session, and keeps the runner informed.
     private mutating func checkAwaitedProcesses() {
         let isWaiting = findAwaitedProcesses()
+        let expectsInterruption = state.expectsInterruption
         if !isWaiting { state.awaitedProcessesEnded(now: SystemClocks.monotonic) }
         // The runner would take its own copy of that signal for the end of the wait.
-        guard !state.expectsInterruption else { return }
+        guard !expectsInterruption else { return }
         if isWaiting != hasAnnouncedWait { report(.awaitsProcesses(isWaiting)) }
         hasAnnouncedWait = isWaiting
     }

@@ -35,7 +35,7 @@ final class SharedTenure: Sendable {
         mutating func hasFired(_ signal: Signal, now: MonotonicTime) -> Bool {
             switch signal {
             case .stop: validity.isStopping(now: now)
-            case .endOfUse: validity.endReasonForWork != nil || validity.interruptedAt != nil
+            case .endOfUse: validity.endReasonForWork != nil || validity.isWorkLate
             case .end: validity.endReasonForWork != nil
             case .endOfRenewals: validity.endReason != nil
             }

@@ -30,7 +30,7 @@ extension TenureValidity {
 
     private var causeOfStop: String {
         if case .revoked = pendingEndReason ?? endReason { return "the lease was revoked" }
-        if isStoppedByClose { return "the client was closed" }
+        if stopRequest?.isByClose == true { return "the client was closed" }
         if resignation != nil { return "the work gave up the lease" }
         // A loss also requests a stop, so only a lease that is still held was stopped by its caller.
         let isLost = endReason != nil || wasSeenExpired

@@ -56,16 +56,18 @@ extension TenureValidity {
 
     /// The time of the next overrun, unless the work returns or makes progress first.
     var workDeadline: MonotonicTime {
-        guard !hasWorkReturned, !isHung, endReason == nil else { return .never }
+        guard !work.hasReturned, !isHung, endReason == nil else { return .never }
         return min(ownDeadline, postponedLoss?.nextDeadline ?? .never)
     }
 
     /// The next deadline that follows from the work's own limits.
     private var ownDeadline: MonotonicTime {
-        if let overdue { return min(overdue.nextReminder, progressDeadline) }
+        switch work {
+        case .overdue(let overdue, _): min(overdue.nextReminder, progressDeadline)
         // Interrupted work gets its whole allowance. The progress timeout still ends the renewals: see `renewalLimit`.
-        if let interruptedAt { return interruptedAt + Self.returnAllowance }
-        return min(graceEnd, progressDeadline)
+        case .interrupted(let time, _): time + Self.returnAllowance
+        case .notBegun, .running, .returned: min(stopRequest?.graceEnd ?? .never, progressDeadline)
+        }
     }
 
     private var progressDeadline: MonotonicTime { progressTimeout.map { checkedAt + $0 } ?? .never }
@@ -82,17 +84,18 @@ extension TenureValidity {
             isHung = true
             return .hung
         }
-        if overdue != nil {
-            overdue?.scheduleReminder(now: now)
+        if var overdue {
+            overdue.scheduleReminder(now: now)
+            work.becomeOverdue(overdue)
             return .stillOverdue
         }
         // Only work with a grace is interrupted here. Other work was already cancelled when it was asked to stop, so it
         // is overdue at once.
-        if finishesInGrace, interruptedAt == nil {
-            interruptedAt = now
+        if finishesInGrace, work == .running {
+            work = .interrupted(at: now, hasSaved: false)
             return .interrupted
         }
-        overdue = OverdueWork(.hung, now: now)
+        work.becomeOverdue(OverdueWork(.hung, now: now))
         return .overdue
     }
 
@@ -100,18 +103,16 @@ extension TenureValidity {
     /// a long step. It is no progress, and later saves fail, so that a loop which only saves still ends.
     /// - Returns: Whether the work may save although it can no longer use the lease.
     package mutating func beginLateSave(now: MonotonicTime) -> Bool {
-        let isLate = interruptedAt != nil || overdue != nil
-        let isKeptForWork = !hasWorkReturned && resignation == nil && now < progressDeadline
-        guard isLate, isKeptForWork, !hasBegunLateSave, case .held = status(now: now) else { return false }
-        hasBegunLateSave = true
-        return true
+        let isKeptForWork = isWorking && resignation == nil && now < progressDeadline
+        guard isWorkLate, isKeptForWork, case .held = status(now: now) else { return false }
+        return work.takeLateSave()
     }
 
     /// Makes running work overdue because its client closes now. Returns false if no work runs under a held lease, or
     /// if the work was already overdue.
     mutating func markOverdueAtClose(now: MonotonicTime) -> Bool {
         guard isWorking, overdue == nil, case .held = status(now: now) else { return false }
-        overdue = OverdueWork(.shutDown, now: now)
+        work.becomeOverdue(OverdueWork(.shutDown, now: now))
         return true
     }
 }

@@ -2,12 +2,26 @@ package import LeaseholdBase
 
 /// The work under a tenure: when it is cancelled, and what it learns when it has returned.
 extension TenureValidity {
-    private var isStopRequested: Bool { stopRequestedAt != nil }
+    /// Whether work is running that the client can cancel.
+    package var isWorking: Bool { work.isRunning }
+
+    /// When the work was first asked to stop.
+    package var stopRequestedAt: MonotonicTime? { stopRequest?.time }
+
+    /// Whether the work has outlasted its time after a stop. From then on, it cannot use the lease.
+    package var isWorkLate: Bool { work.lateness != .none }
+
+    /// Set if the work has not returned in time after a stop.
+    package var overdue: OverdueWork? {
+        if case .overdue(let overdue) = work.lateness { overdue } else { nil }
+    }
+
+    private var isStopRequested: Bool { stopRequest != nil }
 
     /// Records that work begins. Returns true if it must be cancelled at once: the tenure has ended or is about to
     /// (trap 59), or the work was asked to stop.
     package mutating func beginWork(now: MonotonicTime) -> Bool {
-        isWorking = true
+        if work == .notBegun { work = .running }
         if isStopRequested || pendingEndReason != nil { return true }
         if case .ended = status(now: now) { return !isReleased }
         return false
@@ -17,9 +31,9 @@ extension TenureValidity {
     /// - Returns: The reason if the lease was lost before the work returned, or if the work was overdue. Nil if the
     ///   lease is still held, or if its holder has given it up.
     package mutating func finishWork(now: MonotonicTime) -> LossReason? {
-        (isWorking, hasWorkReturned) = (false, true)
+        work = .returned(work.lateness)
         if let overdue { return overdue.reason }
-        if isReleased || resignation != nil && !isHung { return nil }
+        if isReleased || (resignation != nil && !isHung) { return nil }
         if case .ended(let reason) = status(now: now) { return reason }
         return nil
     }
@@ -40,18 +54,21 @@ extension TenureValidity {
 
     /// Asks the work to stop, and starts its grace. Work that begins later is cancelled at once.
     package mutating func stop(now: MonotonicTime) -> StopAction {
-        stopRequestedAt = stopRequestedAt ?? now
+        let request = stopRequest ?? StopRequest(time: now, isByClose: false)
+        stopRequest = request
         if isLeftAtClose { return .leaveToExpire }
         guard isWorking else { return isScoped ? .leaveToOwner : .release }
         // Start the work's own grace, unless a revocation has been signalled as a loss. In that case, the administrator
         // has already chosen how much time the work gets.
-        if let grace, pendingEndReason == nil || postponedLoss != nil { graceEnd = min(graceEnd, now + grace) }
+        if let grace, pendingEndReason == nil || postponedLoss != nil {
+            stopRequest?.graceEnd = min(request.graceEnd, now + grace)
+        }
         return finishesInGrace ? .awaitWork : .cancelWork
     }
 
     /// Like ``stop(now:)``, because the client closes.
     mutating func stopForClose(now: MonotonicTime) -> StopAction {
-        if stopRequestedAt == nil { isStoppedByClose = true }
+        stopRequest = stopRequest ?? StopRequest(time: now, isByClose: true)
         let isGivenUp = resignation != nil || endReason != nil
         isLeftAtClose = !isScoped && !isGivenUp
         return stop(now: now)
@@ -72,8 +89,8 @@ extension TenureValidity {
         let status = status(now: now)
         guard case .held = status else { return status }
         if let resignation { return .ended(resignation) }
-        if hasWorkReturned { return .ended(pendingEndReason ?? .released) }
-        return interruptedAt == nil ? status : .ended(.hung)
+        if work.hasReturned { return .ended(pendingEndReason ?? .released) }
+        return isWorkLate ? .ended(.hung) : status
     }
 
     /// The end that the driver has signalled to the work, or nil if it has signalled none.

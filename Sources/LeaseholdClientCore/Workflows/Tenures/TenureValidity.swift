@@ -33,35 +33,24 @@ package struct TenureValidity: Hashable, Sendable {
     package private(set) var grace: Nanoseconds?
     /// Whether the lease is released by the caller that runs the work, after the work has returned (trap 60).
     package let isScoped: Bool
-    /// Whether work is running that the client can cancel.
-    package internal(set) var isWorking = false
+    var work = WorkPhase.notBegun
+    /// Set once the work was asked to stop. New work is then cancelled at once.
+    var stopRequest: StopRequest?
     /// Whether the release also records that the work has succeeded. This applies only to the run of a job.
     package var recordsSuccess = false
     /// Why the work has failed, for the release. Empty if it has not.
     package internal(set) var failureReason = ""
-    /// Whether the first request to stop the work came from the client, because it closes.
-    var isStoppedByClose = false
     /// Whether the program has no reference to the lease any more, and did not release it.
     package var isDropped = false
     /// Whether the client has closed while the program held the lease without a scope. It is no longer renewed.
     package internal(set) var isLeftAtClose = false
     /// Whether an orderly stop leaves the work uninterrupted until its grace ends.
     package var finishesInGrace = false
-    /// When the work was first asked to stop. New work is then cancelled at once.
-    package internal(set) var stopRequestedAt: MonotonicTime?
     /// How the holder has given up the lease: by a release or a transfer. Nil if it has not. The work can no longer use
     /// the lease, but this does not count as a loss.
     package internal(set) var resignation: LossReason?
     /// Whether the work has made no progress for its progress timeout. The lease then counts as lost.
     var isHung = false
-    /// Set if the work has not returned in time after a stop.
-    package internal(set) var overdue: OverdueWork?
-    var hasWorkReturned = false
-    /// Whether the work has begun the one save that it gets after its grace.
-    var hasBegunLateSave = false
-    var graceEnd = MonotonicTime.never
-    /// When the work was interrupted because its grace had ended. From then on, it cannot use the lease.
-    package internal(set) var interruptedAt: MonotonicTime?
     /// The claim that the lease is being transferred to. Meanwhile the lease is not held.
     private var successor: ClaimID?
     /// Whether ``status(now:)`` has ever found the tenure expired. If so, the tenure stays expired.

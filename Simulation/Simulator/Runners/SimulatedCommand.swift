@@ -5,7 +5,7 @@ import LeaseholdClientCore
 /// perhaps a daemon in another session. Both can outlive the command, but only the worker ends by itself.
 ///
 /// None of them may be alive when the next grant of the lease is committed (property 49). The run must not succeed if a
-/// signal has ended the worker of a command that had exited with 0 (property 56).
+/// signal has ended the worker of a command that had exited with 0, or a worker that a stop had to spare (property 56).
 final class SimulatedCommand {
     let token: FencingToken
     /// The status of the command itself, once it has ended.
@@ -14,6 +14,10 @@ final class SimulatedCommand {
     private(set) var hasDaemon: Bool
     /// Whether the command itself was asked to stop before it ended.
     private var wasStopped = false
+    /// Whether the worker has lost its parent while the command runs, like the `>(gzip …)` of a finished pipeline.
+    private let isWorkerOrphaned: Bool
+    /// Whether the worker has got a signal together with the command. The command is then responsible for its result.
+    private var wasWorkerStoppedWithCommand = false
     /// Whether a signal has ended the worker.
     private var isWorkerCutOff = false
     private var hasSuccessor = false
@@ -30,6 +34,7 @@ final class SimulatedCommand {
         random = runner.random.fork()
         hasWorker = random.chance(1, in: 2)
         hasDaemon = random.chance(1, in: 2)
+        isWorkerOrphaned = random.chance(1, in: 2)
         world.record(.client, runner.processIndex) { "starts its command with token \(token)" }
         let ownStatus = ExitStatus.exited(random.chance(1, in: 8) ? 1 : 0)
         change(within: runner.ttl * 4, world) { $0.status = $0.status ?? ownStatus }
@@ -38,6 +43,31 @@ final class SimulatedCommand {
     }
 
     var isAlive: Bool { status == nil || hasWorker || hasDaemon }
+
+    /// Whether a stop that spares processes finds one.
+    var hasSparedWorker: Bool { hasWorker && !wasWorkerStoppedWithCommand && (isWorkerOrphaned || status != nil) }
+
+    /// Forwards a signal of the runner, to the command itself or to its whole group.
+    func interrupt(reachesGroup: Bool, _ world: World) {
+        wasStopped = true
+        guard reachesGroup else { return terminateOwnProcess(world) }
+        wasWorkerStoppedWithCommand = true
+        terminate(world)
+    }
+
+    /// Sends TERM to all processes but a spared worker.
+    func terminateUnspared(_ world: World) {
+        if status == nil { terminateOwnProcess(world) }
+        if random.chance(1, in: 2) { change(within: runner.ttl / 2, world) { $0.hasDaemon = false } }
+        guard !hasSparedWorker else { return }
+        wasWorkerStoppedWithCommand = true
+        terminateWorker(world)
+    }
+
+    /// Sends TERM to the worker. Half of the workers ignore it.
+    func terminateWorker(_ world: World) {
+        if random.chance(1, in: 2) { change(within: runner.ttl / 8, world) { $0.cutOffWorker() } }
+    }
 
     /// Sends TERM. Half of the commands ignore it.
     func terminate(_ world: World) {
@@ -64,9 +94,13 @@ final class SimulatedCommand {
     private func end(_ status: ExitStatus, within time: Nanoseconds, includingDaemon: Bool, _ world: World) {
         change(within: time, world) { command in
             command.status = command.status ?? status
-            if exchange(&command.hasWorker, with: false) { command.isWorkerCutOff = true }
+            command.cutOffWorker()
             if includingDaemon { command.hasDaemon = false }
         }
+    }
+
+    private func cutOffWorker() {
+        if exchange(&hasWorker, with: false) { isWorkerCutOff = true }
     }
 
     private func change(within time: Nanoseconds, _ world: World, _ body: @escaping (SimulatedCommand) -> Void) {
@@ -80,7 +114,8 @@ final class SimulatedCommand {
 
     /// Called with the outcome of the run. Every outcome that counts as a success also saves the record.
     func checkOutcome(_ outcome: RunnerState.Outcome, _ world: World) {
-        guard status == .exited(0), !wasStopped, isWorkerCutOff else { return }
+        let mayCutOffWorker = runner.savesRecord ? wasWorkerStoppedWithCommand : wasStopped
+        guard status == .exited(0), isWorkerCutOff, !mayCutOffWorker else { return }
         world.findings.countEvaluation(of: .onlyFinishedWorkSucceeds)
         guard outcome.savesRecord else { return }
         world.violate(

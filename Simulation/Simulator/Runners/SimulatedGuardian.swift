@@ -2,6 +2,12 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 
+/// A request to end that a runner forwards.
+enum SimulatedSignal: Int32 {
+    case interrupt = 2
+    case terminate = 15
+}
+
 /// The guardian of a command: the production ``GuardianState``, in the loop of the program's `Guardian.run()`.
 final class SimulatedGuardian: SimulatedProcess {
     private unowned var runner: SimulatedRunner?
@@ -11,8 +17,8 @@ final class SimulatedGuardian: SimulatedProcess {
     private var hasReported = false
     private var hasReapedCommand = false
     private var hasAnnouncedWait = false
-    /// Whether a signal has arrived before the command was started.
-    private var hasEarlySignal = false
+    /// Signals that have arrived before the command was started.
+    private var earlySignals: [SimulatedSignal] = []
 
     override var deadline: MonotonicTime { hasReported ? .never : state.nextActionTime }
 
@@ -20,7 +26,7 @@ final class SimulatedGuardian: SimulatedProcess {
         (self.state, self.runner, messages, command, hasReported) = (state, runner, [], nil, false)
         hasReapedCommand = false
         hasAnnouncedWait = false
-        hasEarlySignal = false
+        earlySignals = []
         world.prepareStart(of: self)
         world.scheduleTurn(self)
     }
@@ -31,10 +37,10 @@ final class SimulatedGuardian: SimulatedProcess {
     }
 
     /// Forwards a signal that asks the command to end.
-    private func interruptCommand(now: MonotonicTime, _ world: World) {
-        state.commandInterrupted(now: now)
-        guard let command else { return hasEarlySignal = true }
-        if command.status == nil { command.terminate(world) }
+    private func interruptCommand(by signal: SimulatedSignal, now: MonotonicTime, _ world: World) {
+        state.commandInterrupted(reachesGroup: signal == .interrupt, now: now)
+        guard let command else { return earlySignals.append(signal) }
+        if command.status == nil { command.interrupt(reachesGroup: signal == .interrupt, world) }
     }
 
     /// Ends the process. The kernel then kills the command's process group, but not its daemon.
@@ -70,22 +76,33 @@ final class SimulatedGuardian: SimulatedProcess {
         }
         if state.awaitsProcesses { checkAwaitedProcesses(runner, now: now) }
         for message in exchange(&messages, with: []) {
-            if case .signal = message { interruptCommand(now: now, world) } else { state.handleMessage(message) }
+            if case .signal(let number) = message, let signal = SimulatedSignal(rawValue: number) {
+                interruptCommand(by: signal, now: now, world)
+            } else {
+                state.handleMessage(message)
+            }
         }
         if !runner.isUp { state.runnerExited(now: now) }
         if hasReported { return finish(runner, world) }
         guard let command else {
             guard !state.isRevoked, state.nextAction(now: now) == nil else { return finish(runner, world) }
             command = runner.startCommand(world)
-            if hasEarlySignal { command?.terminate(world) }
+            for signal in earlySignals { command?.interrupt(reachesGroup: signal == .interrupt, world) }
             return runner.messages.append(.started(1))
         }
         guard command.isAlive else { return finish(runner, world) }
         switch state.nextAction(now: now) {
         case .terminateCommand: command.terminateOwnProcess(world)
         case .terminate: command.terminate(world)
+        case .terminateUnspared: command.terminateUnspared(world)
+        case .terminateSpared:
+            guard command.hasSparedWorker else { break }
+            state.sparedProcessSignalled()
+            command.terminateWorker(world)
         case .findOtherProcesses: if command.hasWorker || command.hasDaemon { state.otherProcessesFound() }
-        case .kill: command.kill(world)
+        case .kill:
+            if command.hasSparedWorker { state.sparedProcessSignalled() }
+            command.kill(world)
         case .report, .nameAwaited, nil: break
         }
     }

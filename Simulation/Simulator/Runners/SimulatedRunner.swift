@@ -25,6 +25,8 @@ final class SimulatedRunner: CoreProcess {
     var random: RandomSource
     /// Whether runner and guardian are paused and killed at random, and administrators end the lease.
     var hasFaults = true
+    /// Whether the current run has `--record`.
+    private(set) var savesRecord = false
     private var phase = Phase.acquireDue(at: .zero)
     private var state = RunnerState(heldUntil: [], ttl: .zero, grace: .zero)
     private var claim = ClaimReference(id: ClaimID(0))
@@ -105,8 +107,10 @@ final class SimulatedRunner: CoreProcess {
         state = RunnerState(heldUntil: [lease.heldUntil], ttl: ttl, grace: grace)
         // A periodic job and a partition with a record limit the wait for the worker.
         let maxWait: Wait = random.chance(1, in: 4) ? .upTo(random.duration(in: .zero...ttl)) : .forever
+        savesRecord = random.chance(1, in: 2)
         let initial = GuardianState(
-            state.deadlines, grace: grace, sendsTerminateFirst: random.chance(3, in: 4), maxWait: maxWait)
+            state.deadlines, grace: grace, sendsTerminateFirst: random.chance(3, in: 4), maxWait: maxWait,
+            savesRecord: savesRecord)
         guardian.start(initial, under: self, world)
         if random.chance(1, in: 4) {
             let maxHold = random.duration(in: .zero...(ttl * 2))
@@ -186,7 +190,8 @@ final class SimulatedRunner: CoreProcess {
                 world.pause(guardian, for: time)
             case 6:
                 state.recordRequestToEnd()
-                guardian.send(state.forward(signal: 2), world)
+                let signal: SimulatedSignal = random.chance(1, in: 3) ? .interrupt : .terminate
+                guardian.send(state.forward(signal: signal.rawValue), world)
             case 7:
                 world.markFault(of: self, "is stopped with its guardian")
                 stopWithGuardian(for: time, world)

@@ -16,21 +16,21 @@ internal import LeaseholdSystem
 ///
 /// The portable backend has no subreaper. There, the processes of the command are the members of its process group.
 struct Guardian: ~Copyable {
-    private let plan: GuardianPlan
+    let plan: GuardianPlan
     private let channel: MessageChannel
     private let signals: SignalQueue
     private let timer: MonotonicTimer
     private var loop: ConnectionLoop
     private var events: [LoopEvent] = []
-    private var state: GuardianState
+    var state: GuardianState
     private var jobControl: JobControl
-    private var command = ProcessGroup(id: 0)
-    private var status: ExitStatus?
+    private(set) var command = ProcessGroup(id: 0)
+    private(set) var status: ExitStatus?
     /// A process in the command's group, until the command has ended. Only at a terminal, and if it matters whether the
     /// command was interrupted.
     private var signalProbe: SignalProbe?
     /// The ID of that process. It may outlast the command while it is being killed, but no warning should name it.
-    private var signalProbeID: Int32?
+    private(set) var signalProbeID: Int32?
     /// Kills the command's process group when this process ends.
     private var killSwitch: KillSwitch?
     /// Whether the command's process group was seen empty. Its ID may be reused from then on.
@@ -38,7 +38,10 @@ struct Guardian: ~Copyable {
     /// Whether the runner knows that processes are awaited.
     private var hasAnnouncedWait = false
     /// The processes that had outlasted the command, and got a signal.
-    private var stoppedProcesses: [String]?
+    private(set) var stoppedProcesses: [String]?
+    var spared = SparedProcesses()
+    /// Whether the command's own process has got a TERM that was sent to the runner.
+    private(set) var hasForwardedTerminate = false
     private var hasRunner = true
     /// Signals that arrived before the command was started.
     private var earlySignals: [Signal] = []
@@ -47,6 +50,9 @@ struct Guardian: ~Copyable {
     private static var groupCheckInterval: Nanoseconds { .milliseconds(10) }
     /// How often to look for awaited processes. No signal reports that one has left the session.
     private static var sessionCheckInterval: Nanoseconds { .milliseconds(100) }
+
+    /// A stopped process cannot react to TERM before it continues.
+    static var terminationSignals: [Signal] { [.terminate, .continue] }
 
     /// Signals that are blocked, so that none of them ends or stops this process. Ignored signals are left out, because
     /// the portable backend would install a handler, and the command would no longer ignore them.
@@ -81,7 +87,8 @@ struct Guardian: ~Copyable {
         self.timer = timer
         self.loop = loop
         state = GuardianState(
-            plan.deadlines, grace: plan.grace, sendsTerminateFirst: plan.sendsTerminateFirst, maxWait: plan.maxWait)
+            plan.deadlines, grace: plan.grace, sendsTerminateFirst: plan.sendsTerminateFirst, maxWait: plan.maxWait,
+            savesRecord: plan.savesRecord)
         jobControl = JobControl(runner: plan.runnerGroup)
     }
 
@@ -129,7 +136,10 @@ struct Guardian: ~Copyable {
 
     private mutating func readSignals() throws(SystemError) {
         while let signal = try signals.next() {
-            if isRequestToEnd(signal) { state.guardianSignalled() }
+            guard isRequestToEnd(signal) else { continue }
+            state.guardianSignalled()
+            // A supervisor signals all processes at once, including the spared ones.
+            if state.sparesProcesses { recordSignalToSparedProcesses(in: .ownTree()) }
         }
     }
 
@@ -162,7 +172,7 @@ struct Guardian: ~Copyable {
 
     /// A `sleep` whose parent has exited does no work, and no step follows it. A script leaves such a process behind when
     /// it kills its watchdog, `(sleep 3600; kill $$) &`.
-    private borrowing func isAwaited(_ process: ProcessTable.Entry) -> Bool {
+    borrowing func isAwaited(_ process: ProcessTable.Entry) -> Bool {
         let isOrphanedSleep = process.parent == CurrentProcess.id && process.readName() == "sleep"
         return process.id != signalProbeID && !isOrphanedSleep
     }
@@ -179,64 +189,6 @@ struct Guardian: ~Copyable {
     private var mustPollGroup: Bool { status != nil && !Descendants.canBeSupervised }
 
     private var hasOrphans: Bool { mustPollGroup && command.exists }
-
-    /// The name of the lease, for messages.
-    private var lease: String { printable(plan.claims.last?.name ?? "the lease") }
-
-    /// Reports what the runner cannot know. This comes after the last KILL, which not even a short write may delay.
-    private borrowing func explainEnd() {
-        if state.cause == .runner {
-            Runner.warn("the command of \(lease) was killed, because its leasehold run has ended")
-        } else if let stoppedProcesses, !stoppedProcesses.isEmpty {
-            let reason =
-                switch state.causeOfShortWait {
-                case .lease, .revocation: ", because the lease was lost or revoked"
-                case .stop where state.cutoff == .limit:
-                    plan.isJob ? ", because one period of the job has passed" : ", because the grace period was over"
-                case .stop where state.cutoff == .stop && plan.kind != .partition: ", because --max-hold was exceeded"
-                // The guardian cannot always tell a signal from --max-hold or a rebalance.
-                case .stop: ""
-                case .runner: ", because its leasehold run has exited"
-                case .finished, nil: ", because the grace period was over"
-                }
-            let mayBeWrapper = state.isRevoked && status == .killed(signal: Signal.terminate.number)
-            let advice =
-                if state.cutoff != nil {
-                    "the work is unfinished, so the run has failed"
-                } else if mayBeWrapper {
-                    "the command has died of SIGTERM, so no record is saved; a wrapper script must exec its program"
-                } else {
-                    "if such a process must finish, let the command wait for it"
-                }
-            let names = printable(stoppedProcesses.joined(separator: ", "))
-            Runner.warn("terminated \(names) left over from the command of \(lease)\(reason); \(advice)")
-        }
-    }
-
-    private borrowing func nameAwaitedProcesses() {
-        let names = describe(
-            ProcessTable.ownTree().descendantsInSession(of: CurrentProcess.id).filter { isAwaited($0) })
-        let list = names.isEmpty ? "the processes" : printable(names.joined(separator: ", "))
-        Runner.warn(
-            "waiting for \(list), which the command of \(lease) has left running; if such a process is not part of the "
-                + "work, add --kill-background")
-    }
-
-    /// The remaining processes that deserve a warning. The `sleep` of a killed watchdog does not, because cron would mail
-    /// that warning after each successful run.
-    private borrowing func findNotableProcesses() -> [ProcessTable.Entry] {
-        let table = ProcessTable.ownTree()
-        let idle =
-            status == .exited(0) ? table.descendantsInSession(of: CurrentProcess.id).filter { !isAwaited($0) } : []
-        return table.descendants(of: CurrentProcess.id).filter { !idle.contains($0) }
-    }
-
-    /// Names the first few of some processes that have outlasted the command.
-    private borrowing func describe(_ processes: [ProcessTable.Entry]) -> [String] {
-        let remaining = processes.filter { $0.id != signalProbeID }
-        let named = remaining.prefix(8).map { "\($0.readName() ?? "process") (\($0.id))" }
-        return remaining.count > named.count ? named + ["and \(remaining.count - named.count) more"] : named
-    }
 
     /// Without a terminal, HUP asks a service to reload.
     private borrowing func isRequestToEnd(_ signal: Signal?) -> Bool {
@@ -276,12 +228,13 @@ struct Guardian: ~Copyable {
 
     /// Delivers a signal as it would arrive without a runner. A terminal signals the whole group. A supervisor signals
     /// only the command, which then stops or reloads its own workers in order.
-    private borrowing func forward(_ signal: Signal) {
-        if [.terminate, .hangUp, .user1, .user2].contains(signal) {
-            CurrentProcess.send(signal, to: command.id)
-        } else {
-            command.send(signal)
-        }
+    private mutating func forward(_ signal: Signal) {
+        if signal == .terminate { hasForwardedTerminate = true }
+        if Self.reachesGroup(signal) { command.send(signal) } else { CurrentProcess.send(signal, to: command.id) }
+    }
+
+    private static func reachesGroup(_ signal: Signal) -> Bool {
+        ![.terminate, .hangUp, .user1, .user2].contains(signal)
     }
 
     private borrowing func report(_ message: GuardianMessage) { channel.send(message.bytes) }
@@ -322,7 +275,7 @@ struct Guardian: ~Copyable {
         let ending: [Signal] = [.interrupt, .quit, .hangUp]
         if ending.contains(where: { !SignalQueue.isIgnored($0) && signalProbe.hasReceived($0) }) {
             report(.interrupted)
-            state.commandInterrupted(now: SystemClocks.monotonic)
+            state.commandInterrupted(reachesGroup: true, now: SystemClocks.monotonic)
         }
         try? signalProbe.process.send(.kill)
     }
@@ -340,7 +293,9 @@ struct Guardian: ~Copyable {
                 // A process group ID can be reused once the command has ended.
                 case .signal(let number):
                     guard let signal = Signal(number: number) else { break }
-                    if isRequestToEnd(signal) { state.commandInterrupted(now: SystemClocks.monotonic) }
+                    if isRequestToEnd(signal) {
+                        state.commandInterrupted(reachesGroup: Self.reachesGroup(signal), now: SystemClocks.monotonic)
+                    }
                     if command.id == 0 {
                         if earlySignals.count < 64 { earlySignals.append(signal) }
                     } else if status == nil {
@@ -355,20 +310,27 @@ struct Guardian: ~Copyable {
     }
 
     private mutating func perform(_ order: GuardianState.Action) {
-        if order != .nameAwaited, state.cause == .finished, case .none = stoppedProcesses {
+        // Without a list of processes, all that remain are spared, and they get a warning of their own.
+        let sparesAll = state.sparesProcesses && !Descendants.canBeSupervised
+        if order != .nameAwaited, state.cause == .finished, !sparesAll, case .none = stoppedProcesses {
             // There is no time to look for names before KILL.
-            let canName = order == .terminate && Descendants.canBeSupervised
+            let canName = [.terminate, .terminateUnspared].contains(order) && Descendants.canBeSupervised
             stoppedProcesses = canName ? describe(findNotableProcesses()) : ["all processes"]
         }
         switch order {
-        // A stopped process cannot react to TERM before it continues.
-        case .terminateCommand: for signal in [Signal.terminate, .continue] { forward(signal) }
-        case .terminate: Descendants.send([.terminate, .continue], group: command.id, in: .ownTree())
+        case .terminateCommand:
+            CurrentProcess.send(.terminate, to: command.id)
+            command.send(.continue)
+        case .terminate: Descendants.send(Self.terminationSignals, group: command.id, in: .ownTree())
+        case .terminateUnspared: terminateUnsparedProcesses()
+        case .terminateSpared: terminateSparedProcesses()
         case .kill:
             // The lease is about to end, and finding all descendants takes long if there are thousands of processes.
             // The process group ID can be reused once the command has been reaped.
             if status == nil { command.send(.kill) }
-            Descendants.send([.kill], group: command.id, in: .ownTree())
+            let table = ProcessTable.ownTree()
+            Descendants.send([.kill], group: command.id, in: table)
+            recordKill(of: table)
         case .findOtherProcesses: if mayHaveOtherProcesses { state.otherProcessesFound() }
         case .nameAwaited: nameAwaitedProcesses()
         case .report: Runner.reportSurvivingProcesses(Descendants.send([], group: command.id) ?? 0)

@@ -38,6 +38,9 @@ struct GuardianPlan {
     /// Whether the command is the run of a scheduled job.
     var isJob: Bool { environment.contains { $0.name == "LEASE_OCCURRENCE" } }
 
+    /// Whether the runner saves a record after exit 0. The variable is empty if only an outer run has a record.
+    var savesRecord: Bool { environment.contains { $0.name == "LEASE_RECORD" && !$0.value.isEmpty } }
+
     var kind: RunFailure.Kind {
         if isJob { return .job }
         return environment.contains { $0.name == "LEASE_PARTITION" } ? .partition : .plain

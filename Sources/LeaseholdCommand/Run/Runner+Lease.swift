@@ -164,8 +164,15 @@ extension Runner {
                 ("cause", .string($0.lossCode)), ("node", .string($0.address)), ("error", .string($0.detail)),
             ])
         }
+        let result =
+            switch (reason, run.reportedStatus) {
+            case (.revoked, .exited(0)?) where run.outcome?.savesRecord == true: "has finished, after"
+            case (.revoked, .exited(let code)?): "has exited with status \(code), after"
+            case (.revoked, .killed(let signal)?): "was killed by \(Signal.name(ofNumber: signal)), because"
+            default: "was ended because"
+            }
         return CommandError(
-            .lost, "the command was ended because \(lease.name), held under token \(lease.token), \(cause)",
+            .lost, "the command \(result) \(lease.name), held under token \(lease.token), \(cause)",
             details: [
                 ("reason", .string(reason.code)), ("by", by.isEmpty ? .null : .string(by)),
                 ("note", note.isEmpty ? .null : .string(note)), ("last_attempt", attempt ?? .null),

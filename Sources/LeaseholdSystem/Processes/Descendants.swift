@@ -55,9 +55,10 @@ package enum Descendants {
     /// of descendants that were found, or nil if the processes cannot be listed.
     ///
     /// Whole process groups are signalled first, because no process can escape that by forking. A group is recognized
-    /// while its leader is alive. To signal another group, pass it as `group`. Processes that start during the call may
-    /// be missed, so call this again until no descendant is left. The kernel reuses process IDs only after all others,
-    /// so a signal does not reach a new process by mistake.
+    /// while its leader is alive. To signal another group, pass it as `group`. A group with an excluded process is not
+    /// signalled as a whole. Processes that start during the call may be missed, so call this again until no descendant
+    /// is left. The kernel reuses process IDs only after all others, so a signal does not reach a new process by
+    /// mistake.
     @discardableResult
     package static func send(
         _ signals: [Signal], group: Int32? = nil, excluding excluded: Set<Int32> = [],
@@ -65,7 +66,13 @@ package enum Descendants {
     ) -> Int? {
         let found = table.descendants(of: CurrentProcess.id, excluding: excluded)
         // Where the system does not list processes, only the given group is known.
-        let groups = found.isEmpty ? [group].compactMap { $0 } : ProcessTable.groupsLed(by: found, including: group)
+        var groups = found.isEmpty ? [group].compactMap { $0 } : ProcessTable.groupsLed(by: found, including: group)
+        if !excluded.isEmpty {
+            let ids = Set(found.map(\.id))
+            let sparedGroups = Set(
+                table.descendants(of: CurrentProcess.id).filter { !ids.contains($0.id) }.map(\.group))
+            groups.removeAll { sparedGroups.contains($0) }
+        }
         for signal in signals {
             for group in groups { _ = leasehold_kill_group(group, signal.number) }
             for process in found where !groups.contains(process.group) {

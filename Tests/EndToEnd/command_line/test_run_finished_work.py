@@ -95,10 +95,13 @@ def test_checkpoint_is_saved_if_the_command_exits_before_the_runner_has_read_the
     runner = start(line, tmp_path, "--record", "--ttl", "10m", "--grace", "100ms", script=script)
     command = int(runner.stdout.readline())
     (guardian,) = processes.children_of(runner.pid)
+    (tail,) = processes.children_of(command)
     runner.send_signal(signal.SIGSTOP)
     for process in (runner.pid, guardian, command):
         os.kill(process, signal.SIGTERM)
     assert "waiting for tail" in runner.stderr.readline()
+    os.kill(tail, signal.SIGTERM)
+    wait_for(lambda: not processes.children_of(guardian), 30, "the end of all processes")
     runner.send_signal(signal.SIGCONT)
     assert runner.wait(30) == 0
     assert record_of(line, tmp_path.name) == "new"
@@ -204,11 +207,14 @@ def test_checkpoint_of_a_partition_is_saved_after_a_signal_to_all_processes(line
     runner = start(line, tmp_path, *PARTITION[:3], "--ttl", "10m", "--grace", "4m", script=script)
     command = int(runner.stdout.readline())
     (guardian,) = processes.children_of(runner.pid)
+    (tail,) = processes.children_of(command)
     runner.send_signal(signal.SIGSTOP)
     for process in (runner.pid, guardian, command):
         os.kill(process, signal.SIGTERM)
     wait_for(lambda: identity(command) is None, 30, "the exit of the command")
     runner.send_signal(signal.SIGCONT)
+    # The supervisor's signal reaches the last process only now.
+    os.kill(tail, signal.SIGTERM)
     assert runner.wait(30) == 0
     assert record_of(line, f"{tmp_path.name}/0") == "new"
 

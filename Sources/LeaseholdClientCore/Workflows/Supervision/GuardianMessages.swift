@@ -65,7 +65,7 @@ package enum GuardianMessage: Hashable, Sendable {
     case ended(ExitStatus, GuardianState.Cause)
     /// The command has exited with 0, and the guardian has begun or finished waiting for the processes of its session.
     case awaitsProcesses(Bool)
-    /// In place of `ended`: the command has exited with 0, but awaited processes had to be ended.
+    /// In place of `ended`: the command has exited with 0, but awaited or spared processes had to be ended.
     case cutShort(GuardianState.Cutoff)
 
     /// The encoded message.

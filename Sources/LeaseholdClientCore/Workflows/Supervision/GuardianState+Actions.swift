@@ -17,7 +17,7 @@ extension GuardianState {
     package var nextActionTime: MonotonicTime {
         switch (phase, revocation) {
         case (.ending(_, .terminateDue), _): .zero
-        case (.ending(_, .terminated(let killAt)), _): min(killAt, deadlines.killAt)
+        case (.ending(let ending, .terminated(let killAt)), _): min(killAt, deadlines.killAt, endOfSparing(ending))
         case (.ending(_, .killing(let rounds)), _): rounds.next
         case (_, .unannounced): .zero
         case (.running, .announced(let nextSearch)): min(startOfEnding, max(deadlines.terminateAt, nextSearch))
@@ -30,6 +30,11 @@ extension GuardianState {
     private var endOfLease: MonotonicTime {
         if case .running = phase, isRevoked { return deadlines.killAt }
         return min(deadlines.terminateAt, deadlines.killAt)
+    }
+
+    /// When the spared processes get TERM. A lease that is not renewed leaves them the usual time before KILL.
+    private func endOfSparing(_ ending: Ending) -> MonotonicTime {
+        if case .until(let time) = ending.sparing { min(time, deadlines.terminateAt) } else { .never }
     }
 
     /// When the lease or a stop ends the processes.
@@ -46,7 +51,11 @@ extension GuardianState {
         case (.awaiting(let exit, let wait), _) where now < startOfEnding:
             return continueWait(wait, after: exit, now: now)
         case (.running, _), (.awaiting, _), (.lingering, _):
-            if stop.terminateAt < endOfLease { beginStop() } else { beginEndOfLease() }
+            if stop.terminateAt < endOfLease {
+                beginStop(sparesProcesses: stopSparesProcesses && cause == nil)
+            } else {
+                beginEndOfLease()
+            }
             return nil
         }
     }
@@ -88,16 +97,24 @@ extension GuardianState {
         phase = .ending(phase.ending(by: .lease), .terminateDue(killAt: requestedKillAt))
     }
 
-    private mutating func beginStop() {
+    mutating func beginStop(sparesProcesses: Bool) {
         let isGraceOver = if case .lingering(_, let graceEnd, _) = phase { stop.terminateAt >= graceEnd } else { false }
-        phase = .ending(phase.ending(by: isGraceOver ? .finished : .stop), .terminateDue(killAt: stop.killAt))
+        var ending = phase.ending(by: isGraceOver ? .finished : .stop)
+        if sparesProcesses { ending.sparing = .until(stop.terminateAt + (stop.killAt - stop.terminateAt) / 2) }
+        phase = .ending(ending, .terminateDue(killAt: stop.killAt))
     }
 
     private mutating func continueEnding(_ ending: Ending, after step: Step, now: MonotonicTime) -> Action? {
         switch step {
         case .terminateDue(let killAt):
             phase = .ending(ending, .terminated(killAt: killAt))
-            return now < min(killAt, deadlines.killAt) ? .terminate : nil
+            guard now < min(killAt, deadlines.killAt) else { return nil }
+            return ending.sparing == nil ? .terminate : .terminateUnspared
+        case .terminated(let killAt) where now < min(killAt, deadlines.killAt):
+            var ending = ending
+            ending.sparing = .over
+            phase = .ending(ending, step)
+            return .terminateSpared
         case .terminated:
             phase = .ending(ending, .killing(KillRounds(now: now)))
             return nil

@@ -30,7 +30,10 @@ extension GuardianState {
         /// The guardian itself was asked to end. A supervisor signals all processes at once, so the command may exit
         /// because of that signal before the runner has reported it.
         case expected
+        /// The signal went to the command's own process.
         case received
+        /// The signal went to the command's process group.
+        case receivedByGroup
     }
 
     /// How the command has exited, before the guardian began to end it.
@@ -55,8 +58,17 @@ extension GuardianState {
         let trigger: Cause
         /// Nil if the command still ran then.
         let exit: Exit?
-        /// Set if awaited processes are ended, so that the command's work is unfinished.
-        let cutoff: Cutoff?
+        /// Set if awaited or spared processes are ended, so that the command's work is unfinished.
+        var cutoff: Cutoff?
+        /// Nil if no process is spared.
+        var sparing: Sparing?
+    }
+
+    /// When the spared processes get TERM.
+    enum Sparing: Hashable {
+        case until(MonotonicTime)
+        /// A process that loses its parent from now on runs until KILL.
+        case over
     }
 
     /// How far the guardian is with ending the processes. The deadline of the lease can bring KILL forward.
@@ -127,7 +139,12 @@ extension GuardianState {
         return ending.trigger
     }
 
-    /// Set if awaited processes are ended, so that the command's work is unfinished.
+    /// Whether a stop spares processes. If any of them gets a signal, the caller must call ``sparedProcessSignalled()``.
+    package var sparesProcesses: Bool {
+        if case .ending(let ending, _) = phase { ending.sparing != nil } else { false }
+    }
+
+    /// Set if awaited or spared processes are ended, so that the command's work is unfinished.
     package var cutoff: Cutoff? {
         switch phase {
         case .running, .awaiting: nil
@@ -159,7 +176,7 @@ extension GuardianState {
 
     /// The message for the runner, once all processes of a command with this status have ended.
     package func finalMessage(_ status: ExitStatus) -> GuardianMessage {
-        if let cutoff { return .cutShort(cutoff) }
+        if let cutoff, status == .exited(0) { return .cutShort(cutoff) }
         return .ended(status, exit?.wasRevoked == true ? .revocation : cause ?? .finished)
     }
 }

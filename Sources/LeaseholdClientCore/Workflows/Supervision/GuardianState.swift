@@ -21,6 +21,11 @@ package import LeaseholdBase
 /// for example. So the guardian *awaits* the processes that are still in the command's session. If it has to end them, the
 /// run fails (trap 60). Daemons have left the session, and are not part of the work.
 ///
+/// A command can also exit with 0 because of a stop, and leave a record that counts on such processes. So a stop *spares*
+/// the processes of the session that no longer descend from the command. If one needs a signal, the run fails too:
+///
+///     until(half the grace) ──(that time, the command fails, or the lease ends: TERM for them)──▶ over
+///
 /// A revocation with added time has states of its own, and does not change the phase:
 ///
 ///     none ──(first message)──▶ unannounced ──(TERM for the command)──▶ announced
@@ -36,6 +41,10 @@ package struct GuardianState: Sendable {
         case terminateCommand
         /// Send TERM.
         case terminate
+        /// Send TERM to all but the spared processes.
+        case terminateUnspared
+        /// Send TERM to the spared processes.
+        case terminateSpared
         /// Send KILL.
         case kill
         /// Report, once, that some processes survived KILL.
@@ -86,6 +95,7 @@ package struct GuardianState: Sendable {
     let grace: Nanoseconds
     let sendsTerminateFirst: Bool
     private let maxWait: Wait
+    private let savesRecord: Bool
 
     /// Starts with the deadlines of the granted lease.
     /// - Parameters:
@@ -93,12 +103,20 @@ package struct GuardianState: Sendable {
     ///     awaited. They get KILL after the same time again.
     ///   - sendsTerminateFirst: Whether to send TERM at all when the lease ends.
     ///   - maxWait: How long processes are awaited after the command has exited with 0.
-    package init(_ deadlines: CommandDeadlines, grace: Nanoseconds, sendsTerminateFirst: Bool, maxWait: Wait) {
+    ///   - savesRecord: Whether the runner saves a record after exit 0, even if a stop has caused that exit.
+    package init(
+        _ deadlines: CommandDeadlines, grace: Nanoseconds, sendsTerminateFirst: Bool, maxWait: Wait,
+        savesRecord: Bool = false
+    ) {
         lease = .renewable(deadlines)
         self.grace = grace
         self.sendsTerminateFirst = sendsTerminateFirst
         self.maxWait = maxWait
+        self.savesRecord = savesRecord
     }
+
+    /// Whether a stop spares the processes that would be awaited without it.
+    var stopSparesProcesses: Bool { savesRecord && maxWait != .none }
 
     /// The deadlines that follow from the lease.
     var deadlines: CommandDeadlines {
@@ -133,6 +151,7 @@ package struct GuardianState: Sendable {
     /// The lease ends at that time at the latest. Later renewals are ignored.
     package mutating func leaseEnds(by end: MonotonicTime) {
         lease = .final(CommandDeadlines(terminateAt: end, killAt: min(end, deadlines.killAt)))
+        if sendsTerminateFirst { endSparing() }
         beginEndOfLease()
     }
 
@@ -142,6 +161,7 @@ package struct GuardianState: Sendable {
         // A supervisor has signalled all processes of a partition's worker, so that stop has caused the command's exit.
         if case .awaiting(let exit, let wait) = phase, wait.expectsInterruption {
             phase = .lingering(exit, until: .never, nil)
+            spareRemainingProcesses()
         }
         shortenAddedTime(to: stop.killAt)
     }
@@ -164,17 +184,22 @@ package struct GuardianState: Sendable {
     /// Records that the command's own process has ended. If the guardian then ``awaitsProcesses``, the caller must look
     /// for them before each further event. Otherwise the remaining processes get the grace period to finish.
     package mutating func commandExited(_ status: ExitStatus, now: MonotonicTime) {
-        guard case .running(let interruption) = phase else { return }
+        guard case .running(let interruption) = phase else {
+            // No record is saved, so nothing is gained by waiting.
+            if status != .exited(0) { endSparing() }
+            return
+        }
         let exit = Exit(hasSucceeded: status == .exited(0), wasRevoked: isRevoked)
         let isStoppedBySupervisor = interruption == .expected && now >= stop.terminateAt
-        let isStopped = interruption == .received || isStoppedBySupervisor
-        if exit.hasSucceeded, !isStopped, let giveUpAt = endOfWait(from: now) {
+        let isInterrupted = interruption == .received || interruption == .receivedByGroup
+        if exit.hasSucceeded, !isInterrupted, !isStoppedBySupervisor, let giveUpAt = endOfWait(from: now) {
             let wait = ProcessWait(
                 nameAt: now + grace, giveUpAt: giveUpAt, expectsInterruption: interruption == .expected)
             phase = .awaiting(exit, wait)
         } else {
             beginGracePeriod(after: exit, now: now)
-            if interruption == .received { stopRemainingProcesses(at: now) }
+            if isInterrupted { stopRemainingProcesses(at: now) }
+            if exit.hasSucceeded, interruption != .receivedByGroup { spareRemainingProcesses() }
         }
         // The rest of the work, such as the program behind a wrapper, has not heard of the revocation yet.
         if isRevoked, sendsTerminateFirst { revocation = .unannounced }
@@ -198,16 +223,27 @@ package struct GuardianState: Sendable {
     /// it: the client of a container passes on TERM, but cannot pass on KILL.
     package mutating func otherProcessesFound() { beginEndOfLease() }
 
+    /// Records that a spared process has got a signal, from the guardian or from a supervisor. Its work is unfinished.
+    package mutating func sparedProcessSignalled() {
+        guard case .ending(var ending, let step) = phase, ending.sparing != nil else { return }
+        ending.cutoff = ending.exit == nil ? .stop : .signal
+        phase = .ending(ending, step)
+    }
+
     // MARK: Signals
 
     /// Records that a signal has asked the command to end. Processes that the command leaves behind then get TERM
     /// without waiting for the grace period.
-    package mutating func commandInterrupted(now: MonotonicTime) {
+    /// - Parameter reachesGroup: Whether the signal goes to the command's whole process group, as Ctrl-C does. No process
+    ///   is spared then, because the signal has already reached them.
+    package mutating func commandInterrupted(reachesGroup: Bool = false, now: MonotonicTime) {
         switch phase {
-        case .running: phase = .running(.received)
+        case .running(.received): break
+        case .running: phase = .running(reachesGroup ? .receivedByGroup : .received)
         case .awaiting(let exit, let wait):
             phase = .lingering(exit, until: .never, wait.expectsInterruption ? nil : .signal)
             stopRemainingProcesses(at: now)
+            if wait.expectsInterruption, !reachesGroup { spareRemainingProcesses() }
         case .lingering: stopRemainingProcesses(at: now)
         case .ending(let ending, _): if ending.exit != nil { shortenAddedTime(to: now + grace) }
         }
@@ -227,6 +263,19 @@ package struct GuardianState: Sendable {
 
     mutating func stopRemainingProcesses(at time: MonotonicTime) {
         requestStop(CommandDeadlines(terminateAt: time, killAt: time + grace))
+    }
+
+    /// Begins the stop that is due after a stopped command has exited with 0, if that stop spares processes. It must not
+    /// wait for the next action, because an end of the lease before that would spare none, and still allow the save.
+    private mutating func spareRemainingProcesses() {
+        if stopSparesProcesses { beginStop(sparesProcesses: true) }
+    }
+
+    /// Makes TERM due for the spared processes, including those that have appeared since an earlier TERM.
+    private mutating func endSparing() {
+        guard case .ending(var ending, let step) = phase, ending.sparing != nil else { return }
+        ending.sparing = .until(.zero)
+        phase = .ending(ending, step)
     }
 
     /// The added time of a revocation must not delay a rebalance or a shutdown.

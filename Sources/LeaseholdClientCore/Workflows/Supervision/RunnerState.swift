@@ -40,6 +40,8 @@ package struct RunnerState: Sendable {
     package private(set) var awaitsProcesses = false
     /// Whether a signal has asked the run to end during that wait.
     private var isWaitInterrupted = false
+    /// How the command's own process has ended, if the guardian has reported that.
+    package private(set) var reportedStatus: ExitStatus?
     /// The command's process ID, once the guardian has reported it.
     package private(set) var commandID: Int32?
     /// Why the lease had not been renewed when the command's TERM deadline passed. It is set once, and later renewals
@@ -165,6 +167,7 @@ package struct RunnerState: Sendable {
 
     /// The guardian has sent a message. The caller handles `stopped` and `interrupted`.
     package mutating func handleMessage(_ message: GuardianMessage) {
+        if case .ended(let status, _) = message { reportedStatus = status }
         switch message {
         case .started(let id): commandID = id
         case .executionFailed(let code): finish(.executionFailed(errno: code))

@@ -49,11 +49,14 @@ extension LeaseTests {
         XCTAssertEqual(harness.losses(of: lease), [.revoked(by: "", note: "")])
     }
 
-    func testRevocationAddsTimeOnlyFromOneSecondOnAndToAValidLease() {
+    func testAddedTimeNeedsOneSecondPlusTwoPercentOfTheTTLAndAValidLease() {
         let (now, heldUntil) = (MonotonicTime.zero + .seconds(5), MonotonicTime.zero + .seconds(15))
-        XCTAssertNil(AddedTime(heldUntil: heldUntil, end: heldUntil + .milliseconds(999), now: now))
-        XCTAssertEqual(
-            AddedTime(heldUntil: heldUntil, end: heldUntil + .seconds(1), now: now)?.lossAt, now + .seconds(1))
-        XCTAssertNil(AddedTime(heldUntil: heldUntil, end: heldUntil + .seconds(60), now: heldUntil))
+        for (seconds, minimum) in [(15, 1_300), (180, 4_600), (3_600, 73_000)] as [(Int64, Int64)] {
+            let (ttl, end) = (Nanoseconds.seconds(seconds), heldUntil + .milliseconds(minimum))
+            XCTAssertNil(AddedTime(heldUntil: heldUntil, end: end - .milliseconds(1), ttl: ttl, now: now))
+            XCTAssertEqual(
+                AddedTime(heldUntil: heldUntil, end: end, ttl: ttl, now: now)?.lossAt, now + .milliseconds(minimum))
+            XCTAssertNil(AddedTime(heldUntil: heldUntil, end: end, ttl: ttl, now: heldUntil))
+        }
     }
 }

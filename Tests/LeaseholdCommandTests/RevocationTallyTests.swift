@@ -16,6 +16,22 @@ final class RevocationTallyTests: XCTestCase {
         }
     }
 
+    func testGraceThatAddsNoTimeIsReportedWithOneThatDoes() {
+        func warning(grace: Int64, ttl: Int64, remaining: Int64) -> String? {
+            var check = ShortGrace(mode: .afterGrace(.seconds(grace)))
+            check?.check(
+                LeaseView.Holder(
+                    claimID: ClaimID(1), token: FencingToken(1), label: "", value: [], ttl: .seconds(ttl),
+                    remaining: .seconds(remaining)))
+            return check?.warning
+        }
+        assertContains(warning(grace: 10, ttl: 15, remaining: 12) ?? "", "choose 17s plus")
+        XCTAssertNil(warning(grace: 14, ttl: 15, remaining: 12))
+        XCTAssertNil(warning(grace: 0, ttl: 15, remaining: 12))
+        XCTAssertNotNil(warning(grace: 3_660, ttl: 3_600, remaining: 3_600))
+        XCTAssertNil(warning(grace: 3_673, ttl: 3_600, remaining: 3_600))
+    }
+
     func testEarlierRevocationIsNotHiddenByTheNewGrace() {
         var tally = RevocationTally(mode: .afterGrace(.seconds(1_200)))
         tally.record(remaining: .seconds(1_200), isRepeated: false)

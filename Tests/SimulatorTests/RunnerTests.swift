@@ -55,6 +55,27 @@ final class RunnerTests: XCTestCase {
         XCTAssertEqual(world.violations.map(\.property), [.onlyFinishedWorkSucceeds])
     }
 
+    func testOnlyAGraceAddsTimeUnderALongTTL() throws {
+        try skipUnlessOptimized()
+        for (grace, addsTime) in [(Nanoseconds.zero, false), (.seconds(300), true)] {
+            let world = World(Plan(seed: 1))
+            world.startAll()
+            var plan = RunnerPlan()
+            plan.ttl = 240_000
+            let holder = world.addRunner(plan)
+            holder.hasFaults = false
+            // A command can end by itself before its first renewal.
+            for _ in 0..<10 where holder.hasAddedTime == nil {
+                let previous = holder.command
+                world.run(for: .seconds(60)) { holder.command !== previous }
+                holder.revoke(grace: grace, world)
+                world.run(for: .seconds(100)) { holder.hasAddedTime != nil }
+            }
+            XCTAssertEqual(holder.hasAddedTime, addsTime)
+            XCTAssertEqual(world.violations, [])
+        }
+    }
+
     func testCommandThatNobodyEndsIsAViolation() {
         for process in [holder, holder.guardian] as [SimulatedProcess] { world.pause(process, for: .seconds(60)) }
         XCTAssertFalse(runSuccessor())

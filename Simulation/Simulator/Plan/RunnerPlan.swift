@@ -9,7 +9,7 @@ package struct RunnerPlan: Codable, Hashable, Sendable {
     /// Creates the default plan.
     package init() {}
 
-    var rangeChecks: [RangeCheck] { [RangeCheck("runners.ttl", ttl, 1_000...15_000)] }
+    var rangeChecks: [RangeCheck] { [RangeCheck("runners.ttl", ttl, 1_000...240_000)] }
 }
 
 extension Plan {
@@ -19,5 +19,7 @@ extension Plan {
         guard random.chance(1, in: 3), http == nil else { return }
         runners = RunnerPlan()
         runners?.ttl = random.integer(in: 1_000...4_000)
+        // The allowance for drift grows with the TTL. Only a long run sees a renewal of such a lease.
+        if faultDuration > 100_000, random.chance(1, in: 2) { runners?.ttl = random.integer(in: 150_000...200_000) }
     }
 }

@@ -27,6 +27,8 @@ final class SimulatedRunner: CoreProcess {
     var hasFaults = true
     /// Whether the current run has `--record`.
     private(set) var savesRecord = false
+    /// Whether the latest revocation has given its command added time. Nil before the first one.
+    private(set) var hasAddedTime: Bool?
     private var phase = Phase.acquireDue(at: .zero)
     private var state = RunnerState(heldUntil: [], ttl: .zero, grace: .zero)
     private var claim = ClaimReference(id: ClaimID(0))
@@ -60,7 +62,7 @@ final class SimulatedRunner: CoreProcess {
         if phase == .running { supervise(now, world) }
         guard phase == .exiting else { return }
         guardian.terminate(world)
-        phase = .acquireDue(at: now + random.duration(in: .zero...ttl))
+        phase = .acquireDue(at: now + random.duration(in: .zero...pace))
         restart(world)
     }
 
@@ -85,6 +87,7 @@ final class SimulatedRunner: CoreProcess {
                 phase = .acquireDue(at: standby.retry(after: code, code.errorClass, now: now)?.time ?? now + ttl)
             }
         case (.running, .leaseChanged(_, let change)):
+            if case .ending(_, _, let addedTime) = change { hasAddedTime = addedTime != nil }
             if let message = state.handleLeaseState(change, now: now) { guardian.send(message, world) }
         case (.releasing(let release), .completed(let request, _)) where request == release: phase = .exiting
         default: break
@@ -117,7 +120,7 @@ final class SimulatedRunner: CoreProcess {
             guardian.send(state.requestStop(at: now + maxHold, grace: grace), world)
         }
         // Some faults come before the start of the command.
-        scheduleFault(after: random.chance(1, in: 8) ? .zero : random.duration(in: .zero...(ttl * 2)), world)
+        scheduleFault(after: random.chance(1, in: 8) ? .zero : random.duration(in: .zero...(pace * 2)), world)
     }
 
     private func supervise(_ now: MonotonicTime, _ world: World) {
@@ -148,6 +151,14 @@ final class SimulatedRunner: CoreProcess {
 
     // MARK: Faults
 
+    /// The time scale of faults. It follows the TTL, but a long TTL must still see faults before the run ends.
+    private var pace: Nanoseconds { min(ttl, .seconds(20)) }
+
+    func revoke(grace: Nanoseconds, _ world: World) {
+        operations.append(.forceEnd(ForcedEnd(claim: claim, mode: .afterGrace(grace), by: "operator")))
+        world.scheduleTurn(self)
+    }
+
     func stopWithGuardian(for time: Nanoseconds, _ world: World) {
         world.pause(self, for: time)
         guardian.stop(for: time, world)
@@ -168,12 +179,10 @@ final class SimulatedRunner: CoreProcess {
             guard hasFaults, isUp, guardian.isUp, token == self.token else { return }
             if random.chance(1, in: 3) {
                 // A long grace gives the command added time.
-                let grace = random.duration(in: .zero...(ttl * 2 + .seconds(2)))
-                let mode: ForcedEndMode = random.chance(1, in: 2) ? .afterGrace(.zero) : .afterGrace(grace)
-                operations.append(.forceEnd(ForcedEnd(claim: claim, mode: mode, by: "operator")))
-                world.scheduleTurn(self)
+                let grace = random.duration(in: .zero...(ttl + pace + .seconds(2)))
+                revoke(grace: random.chance(1, in: 2) ? .zero : grace, world)
             }
-            let time = random.duration(in: .zero...(ttl * 2))
+            let time = random.duration(in: .zero...(pace * 2))
             switch random.below(10) {
             case 0:
                 world.markFault(of: guardian, "is killed")
@@ -200,7 +209,7 @@ final class SimulatedRunner: CoreProcess {
                 return killWithGuardian(world)
             default: break
             }
-            scheduleFault(after: time + random.duration(in: .milliseconds(20)...ttl), world)
+            scheduleFault(after: time + random.duration(in: .milliseconds(20)...pace), world)
         }
     }
 }

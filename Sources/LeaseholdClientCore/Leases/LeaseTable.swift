@@ -311,7 +311,8 @@ struct LeaseTable: Sendable {
         let end = rule.deadline(sentAt: sentAt, validFor: remaining)
         let wasEnding = if case .ending = leases[index].phase { true } else { leases[index].addedTime != nil }
         if !wasEnding {
-            leases[index].addedTime = AddedTime(heldUntil: leases[index].expiresAt, end: end, now: context.now)
+            leases[index].addedTime = AddedTime(
+                heldUntil: leases[index].expiresAt, end: end, ttl: leases[index].ttl, now: context.now)
         }
         let addedTime = leases[index].addedTime
         if let addedTime {

@@ -23,6 +23,7 @@ struct BulkRevocation: ~Copyable {
     /// A lease with more holders or lock-delays than a list shows.
     private var uncheckedLease: String?
     private var tally: RevocationTally
+    private var shortGrace: ShortGrace?
     /// Claims that had ended by themselves.
     private var goneCount = 0
 
@@ -42,6 +43,7 @@ struct BulkRevocation: ~Copyable {
         self.by = by
         self.note = note
         tally = RevocationTally(mode: mode)
+        shortGrace = ShortGrace(mode: mode)
     }
 
     mutating func run() throws(CommandError) -> Int32 {
@@ -51,6 +53,7 @@ struct BulkRevocation: ~Copyable {
                 mode == .now ? "--now ends them too, and the number of holders includes them" : "only --now ends them"
             arguments.output.warn("matching lock-delays: \(lockDelayCount); \(effect)")
         }
+        if let warning = shortGrace?.warning { arguments.output.warn(warning) }
         guard let first = claims.first, let last = claims.last else {
             throw uncheckedError ?? CommandError(.notFound, "no holder matches, so there is nothing to end")
         }
@@ -109,6 +112,7 @@ struct BulkRevocation: ~Copyable {
                 if mode == .now, lease.lockDelays.count == Limits.lockDelaysPerView { uncheckedLease = lease.name }
                 if let identity { try lease.keepClaims(of: identity, owners: &identities) }
                 lockDelayCount += lease.lockDelays.count
+                for holder in lease.holders { shortGrace?.check(holder) }
                 claims += lease.claims(endedBy: mode).map { ClaimReference(id: $0, name: lease.name) }
             }
             let count = claims.count

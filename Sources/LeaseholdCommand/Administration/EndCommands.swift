@@ -23,10 +23,11 @@ extension Subcommand {
             The lease expires at its deadline, or after --grace if that is later. The holder
             learns of the revocation at its next renewal, and can release the lease earlier.
 
-            Within the grace, a holder is asked to stop, and can still save its record. The
-            command of leasehold run gets SIGTERM, unless it has --on-lost kill, and SIGKILL
-            at the end of the grace. A library's work gets about the grace minus one TTL, but
-            is interrupted as soon as its own grace option has passed.
+            To let a holder finish, choose a grace that exceeds its longest step by one TTL.
+            A warning reports a grace that adds no time. The command of leasehold run gets
+            SIGTERM, unless it has --on-lost kill, and SIGKILL at the end of the grace. A
+            library's work gets about the grace minus one TTL, but is interrupted as soon as
+            its own grace option has passed.
 
             Use --now only if the holder is certainly gone. Otherwise two holders can
             overlap, and only resources that check fencing tokens are protected. --now also
@@ -88,13 +89,27 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     let name = arguments.positionals[0]
     let named = arguments.text("claim") == nil ? nil : try arguments.claimID()
     var session = try ClientSession(arguments)
-    let claim = if let named { named } else { try session.onlyClaim(of: name, endedBy: end) }
+    var shortGrace = ShortGrace(mode: end)
+    let claim: ClaimID
+    var lease: LeaseView?
+    if let named {
+        claim = named
+        // Only the warning needs this read, so its failure must not prevent the revocation.
+        if shortGrace != nil { lease = try? session.get(name, stale: false).lease }
+        session.resetDeadline()
+    } else {
+        let view = try session.get(name, stale: false).lease
+        do { claim = try view.onlyClaim(endedBy: end, claimOption: "--claim") } catch { throw CommandError(error) }
+        lease = view
+    }
+    if let holder = lease?.holders.first(where: { $0.claimID == claim }) { shortGrace?.check(holder) }
     let order = ForcedEnd(
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
     let (remaining, isRepeated) = try session.revoke(order)
     var tally = RevocationTally(mode: end)
     tally.record(remaining: remaining, isRepeated: isRepeated)
     if let warning = tally.repetitionWarning { arguments.output.warnOfNoChange(warning) }
+    if let warning = shortGrace?.warning { arguments.output.warn(warning) }
     let result = JSON.endForced(order.claim, remaining: remaining)
     try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(tally.endText)") {
         fieldTable([("name", name), ("claim", "\(claim)"), ("ends", tally.endText)]) + tally.advice
@@ -103,12 +118,6 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
 }
 
 extension ClientSession {
-    /// The claim that holds or blocks the lease, if there is exactly one.
-    fileprivate mutating func onlyClaim(of name: String, endedBy mode: ForcedEndMode) throws(CommandError) -> ClaimID {
-        let lease = try get(name, stale: false).lease
-        do { return try lease.onlyClaim(endedBy: mode, claimOption: "--claim") } catch { throw CommandError(error) }
-    }
-
     fileprivate mutating func revoke(_ order: ForcedEnd) throws(CommandError) -> (
         remaining: Nanoseconds, isRepeated: Bool
     ) {

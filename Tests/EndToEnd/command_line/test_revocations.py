@@ -23,3 +23,17 @@ def test_report_of_a_revocation_says_how_the_command_has_ended(line, tmp_path, t
     line.value(None, "revoke", tmp_path.name, "--grace", "10m")
     assert runner.wait(30) == 79
     assert f"the command {result}" in runner.stderr.read()
+
+
+def test_revoke_warns_if_its_grace_adds_no_time(line, tmp_path):
+    def warns(name, *words, by_claim=False):
+        claim = line.value(None, "acquire", f"{tmp_path.name}/{name}", "--ttl", "10m")["claim"]
+        status, _, error = line.run("revoke", *words, *(["--claim", claim] if by_claim else []))
+        assert status == 0, error
+        return "adds no time for 1 holder" in error
+
+    assert warns("a", f"{tmp_path.name}/a", "--grace", "1m")
+    assert warns("b", f"{tmp_path.name}/b", "--grace", "1m", by_claim=True)
+    assert warns("c", "--prefix", f"{tmp_path.name}/", "--force", "--grace", "1m")
+    assert not warns("d", f"{tmp_path.name}/d", "--grace", "11m")
+    assert not warns("e", f"{tmp_path.name}/e")

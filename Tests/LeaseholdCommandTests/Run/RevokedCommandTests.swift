@@ -11,7 +11,8 @@ final class RevokedCommandTests: XCTestCase {
     private func at(_ milliseconds: Int64) -> MonotonicTime { Fixtures.at(milliseconds) }
 
     private func ending(until: Int64) -> LeaseState {
-        .ending(Self.reason, until: at(until), addedTime: AddedTime(heldUntil: at(1_000), end: at(60_000), now: at(0)))
+        let addedTime = AddedTime(heldUntil: at(1_000), end: at(60_000), ttl: .seconds(1), now: at(0))
+        return .ending(Self.reason, until: at(until), addedTime: addedTime)
     }
 
     private func revokedGuardian(grace: Int64 = 100) -> GuardianState {

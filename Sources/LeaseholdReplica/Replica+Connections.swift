@@ -82,14 +82,15 @@ extension Replica {
     ) -> Int {
         if !connection.isChannel { holders.recordRead(on: connection) }
         if isAbandoned { sessions.update(connection) { $0.isAbandoned = true } }
-        if bytes.byteCount >= PeerLink.bulkBytes { acknowledgeBulkData(on: connection, now: now.monotonic) }
+        if sessions.recordRead(on: connection, bufferedBytes: bytes.byteCount, now: now.monotonic) {
+            acknowledgeBulkData(on: connection, now: now.monotonic)
+        }
         var consumed = 0
         while let session = sessions[connection] {
             let rest = bytes.extracting(consumed..<bytes.byteCount)
             switch FrameParser.next(in: rest, maxBytes: session.maxFrameBytes) {
             case .incomplete:
-                sessions.trackFrame(
-                    session, isPartial: rest.byteCount > 0, isNew: consumed > 0, now: now.monotonic)
+                sessions.trackFrame(session, partialBytes: rest.byteCount, isNew: consumed > 0, now: now.monotonic)
                 return consumed
             case .invalid(let code):
                 output.hit(.badFrameRefused)
@@ -105,7 +106,8 @@ extension Replica {
                     guard
                         let count = handleChannelHeader(rest.extracting(body), following: following, session, now: now)
                     else {
-                        sessions.trackFrame(session, isPartial: true, isNew: consumed > 0, now: now.monotonic)
+                        sessions.trackFrame(
+                            session, partialBytes: rest.byteCount, isNew: consumed > 0, now: now.monotonic)
                         return consumed
                     }
                     consumed += count
@@ -113,7 +115,7 @@ extension Replica {
                     handleFrame(header.kind, rest.extracting(body), session, now: now)
                 }
                 consumed += length
-                if consumed == bytes.byteCount, session.frameStartedAt == nil { return consumed }
+                if consumed == bytes.byteCount, session.partialFrame == nil { return consumed }
             }
         }
         return bytes.byteCount

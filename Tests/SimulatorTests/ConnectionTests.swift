@@ -46,10 +46,10 @@ final class ConnectionTests: XCTestCase {
         // The header of a Raft message of half a mebibyte.
         world.scheduleArrival(link, 1, [0, 0, 8, 0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0, 0, 0], at: world.now)
         world.network.recordDamage(on: link, toward: 1, arrival: world.now, now: world.now)
-        world.run(for: .milliseconds(500))
+        world.run(for: .milliseconds(100))
         XCTAssertTrue(isOpen())
         XCTAssertFalse(world.clusterHealth.isFlawless)
-        XCTAssertTrue(world.run(for: .milliseconds(10_500)) { !isOpen() })
+        XCTAssertTrue(world.run(for: .seconds(2)) { !isOpen() })
         XCTAssertTrue(world.clusterHealth.isFlawless)
     }
 
@@ -59,7 +59,7 @@ final class ConnectionTests: XCTestCase {
             world.network.recordDamage(on: link, toward: 1, arrival: world.now, now: world.now)
         }
         XCTAssertFalse(world.clusterHealth.isFlawless)
-        world.run(for: .seconds(12))
+        world.run(for: .seconds(3))
         XCTAssertTrue(world.clusterHealth.isFlawless)
     }
 

@@ -89,8 +89,8 @@ struct SimulatedNetwork {
     var dials = PendingDials()
     /// Directions with blocked packets, in the order in which they became blocked.
     var blockedDirections: [(link: Int, toward: Int)] = []
-    /// Directions that have recently carried a damaged packet, and by when the receiver must have noticed it.
-    var damagedDirections: [(link: Int, toward: Int, until: UInt64)] = []
+    /// Directions that have recently carried a damaged packet.
+    var damagedDirections: [DamagedDirection] = []
     /// Which process listens at each address, and for which kind of connection.
     var listeners: [Listener] = []
     /// The connections of each process.

@@ -309,6 +309,7 @@ package final class SimulatedNode: SimulatedProcess {
         guard let earlier = unread[connection],
             let bytes = world.read(processIndex, connection, arrived, unconsumed: earlier.count)
         else { return }
+        world.network.recordRead(of: bytes.count, by: processIndex, connection, now: world.now)
         if earlier.isEmpty { receiveFlood(before: bytes, now, world) }
         let waiting = earlier.isEmpty ? bytes : earlier + bytes
         let isAbandoned = world.network.endpoint(of: processIndex, connection) == nil

@@ -67,8 +67,7 @@ struct Session: Sendable {
     var usesForwarding = false
     /// Whether so much is queued on the connection that its reads are paused.
     var hasBackpressure = false
-    /// When the first byte of an incomplete frame arrived.
-    var frameStartedAt: MonotonicTime?
+    var partialFrame: PartialFrame?
 
     /// The credential that identifies the client, or zero.
     var credential: CredentialID {
@@ -123,7 +122,7 @@ struct Session: Sendable {
         switch role {
         case .newClient, .newPeer: openedAt + ReplicaLimits.handshakeTimeout
         case .client, .peer, .link, .discovery, .discoveryLink:
-            frameStartedAt.map { $0 + ReplicaLimits.frameTimeout } ?? .never
+            partialFrame.map { $0.startedAt + ReplicaLimits.frameTimeout } ?? .never
         }
     }
 }
@@ -307,15 +306,22 @@ struct SessionTable: Sendable {
 
     /// Records how much of a frame has arrived.
     /// - Parameters:
-    ///   - isPartial: Whether the received bytes end with an incomplete frame.
+    ///   - partialBytes: The size of the incomplete frame with which the received bytes end, or zero.
     ///   - isNew: Whether another frame was complete before it.
-    mutating func trackFrame(_ session: Session, isPartial: Bool, isNew: Bool, now: MonotonicTime) {
-        if !isPartial {
-            if session.frameStartedAt != nil { update(session.connection) { $0.frameStartedAt = nil } }
-        } else if isNew || session.frameStartedAt == nil {
-            update(session.connection) { $0.frameStartedAt = now }
+    mutating func trackFrame(_ session: Session, partialBytes: Int, isNew: Bool, now: MonotonicTime) {
+        if partialBytes == 0 {
+            if session.partialFrame != nil { update(session.connection) { $0.partialFrame = nil } }
+        } else if isNew || session.partialFrame == nil {
+            update(session.connection) { $0.partialFrame = PartialFrame(byteCount: partialBytes, now: now) }
             nextCheck = min(nextCheck, now + ReplicaLimits.frameTimeout)
         }
+    }
+
+    /// Records a read, after which this many bytes are buffered. Returns whether it has brought bulk data.
+    mutating func recordRead(on connection: ConnectionID, bufferedBytes: Int, now: MonotonicTime) -> Bool {
+        var isBulk = bufferedBytes >= PartialFrame.bulkBytes
+        update(connection) { isBulk = $0.partialFrame?.recordRead(bufferedBytes: bufferedBytes, now: now) ?? isBulk }
+        return isBulk
     }
 
     /// The connections whose handshake or frame has timed out. They are checked again after a second.

@@ -60,8 +60,6 @@ struct PeerLink: Sendable {
 
     /// How many dials to one node may be in progress.
     static let maxDials = 8
-    /// A node acknowledges reads of at least this size. That is less than a full TCP segment, and more than a heartbeat.
-    static let bulkBytes = 1_024
 
     let id: NodeID
     /// The incarnation of the other node, if known.

@@ -57,6 +57,28 @@ def test_catch_up_keeps_its_connection_and_fails_the_check(cluster, lan):
     assert "peer_unresponsive" not in leader.said()
 
 
+def test_snapshot_arrives_in_small_packets_over_a_very_slow_link(stage, lan):
+    cluster = Cluster(stage, "lan", lan=lan, insecure=True, snapshot_log=2 << 20)
+    cluster.start()
+    leader = cluster.leader()
+    node = next(node for node in cluster.running if node is not leader)
+    node.kill()
+    # Each read is then one packet of about 500 bytes, and a chunk of the snapshot takes 5 s.
+    port = f"port{lan.machines.index(node.machine)}"
+    node.machine.configure("ip", "link", "set", "lan", "mtu", "576")
+    network.configure("tc", "qdisc", "add", "dev", port, "root", "tbf", "rate", "128kbit", "burst", "640", "latency", "5s")
+    fill(cluster, 50)
+    client = cluster.client()
+    claim, _, _ = client.acquire("written", 3600)
+    # The link would need over 20 minutes for this log.
+    for _ in range(5_000):
+        client.update(claim, "written", VALUE)
+    node.start()
+    began = boot_time()
+    wait_for(lambda: "snapshot_installed" in node.said(), 120, "the snapshot", interval=1)
+    say(f"installed after {boot_time() - began:.0f} s")
+
+
 def test_lost_disk_is_repaired_beside_writes_at_a_third_of_the_link_speed(cluster, lan):
     leader, node = slow_follower(cluster, lan, "8mbit")
     fill(cluster, 5_000)

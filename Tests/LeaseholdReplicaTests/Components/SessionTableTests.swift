@@ -46,10 +46,10 @@ final class SessionTableTests: XCTestCase {
         XCTAssertEqual(late.map(\.0), [connection(1)])
         XCTAssertEqual(late.first?.1, .handshakeTimeout)
         let start = MonotonicTime.zero + .seconds(20)
-        sessions.trackFrame(try XCTUnwrap(sessions[connection(2)]), isPartial: true, isNew: false, now: start)
+        sessions.trackFrame(try XCTUnwrap(sessions[connection(2)]), partialBytes: 1, isNew: false, now: start)
         // The rest of the frame arrives slowly, which does not extend its time.
         sessions.trackFrame(
-            try XCTUnwrap(sessions[connection(2)]), isPartial: true, isNew: false, now: start + .seconds(9))
+            try XCTUnwrap(sessions[connection(2)]), partialBytes: 1, isNew: false, now: start + .seconds(9))
         let frame = sessions.checkTimeouts(now: start + ReplicaLimits.frameTimeout)
         assertContains(frame.map(\.0), connection(2))
     }

@@ -88,7 +88,7 @@ extension World {
         let path = network.paths[network.path(from: from, to: to)]
         return path.blocks == 0 && path.loss == 0 && path.delay == 0 && path.corruption == 0 && path.reordering == 0
             && path.replay == 0 && path.duplication == 0 && path.cloggedUntil <= now
-            && !network.hasUnnoticedDamage(from: from, to: to, at: now)
+            && !network.hasUnnoticedDamage(from: from, to: to, at: now, probeTime: plan.probeTime)
     }
 
     /// All work in flight on core nodes and clients (property 24).

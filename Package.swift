@@ -85,6 +85,9 @@ let pure: [Target] = [
         dependencies: ["LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore"],
         swiftSettings: strict),
     .target(
+        name: "LeaseholdCrontab", dependencies: ["LeaseholdBase", "LeaseholdClientCore"],
+        swiftSettings: strict + quickDebugBuild),
+    .target(
         name: "LeaseholdHTTP",
         dependencies: [
             "CLeaseholdPage", "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore",
@@ -142,7 +145,7 @@ let impure: [Target] = [
             "CommandLineToolkit", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
             "LeaseholdJournal",
             "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdSystem", "LeaseholdServer",
-            "Leasehold", "LeaseholdGateway",
+            "Leasehold", "LeaseholdGateway", "LeaseholdCrontab",
         ], swiftSettings: strict + quickDebugBuild, linkerSettings: withoutOrigin),
     .executableTarget(
         name: "leasehold-examples", dependencies: ["Leasehold"], path: "Tools/examples",
@@ -250,7 +253,7 @@ let tests: [Target] = [
         name: "LeaseholdCommandTests",
         dependencies: everyPureTarget + [
             "CommandLineToolkit", "LeaseholdReports", "LeaseholdHTTP", "LeaseholdSystem", "Leasehold",
-            "LeaseholdCommand", "TestSupport",
+            "LeaseholdCommand", "LeaseholdCrontab", "TestSupport",
         ],
         swiftSettings: forTests),
     .testTarget(

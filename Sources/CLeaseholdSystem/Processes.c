@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <pthread.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -144,6 +145,12 @@ int32_t leasehold_kill(int32_t pid, int32_t signal) { return (int32_t)checked(ki
 int32_t leasehold_process_id(void) { return getpid(); }
 int32_t leasehold_parent_id(void) { return getppid(); }
 bool leasehold_is_root(void) { return geteuid() == 0; }
+
+int64_t leasehold_user_id(const char *name) {
+    struct passwd entry, *found = NULL;
+    char buffer[16384];
+    return getpwnam_r(name, &entry, buffer, sizeof buffer, &found) == 0 && found ? (int64_t)found->pw_uid : -1;
+}
 
 #ifdef __linux__
 

@@ -10,7 +10,8 @@ enum Repository {
     /// The pure targets, in the order of their dependencies.
     static let pureTargets = [
         "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
-        "LeaseholdJournal", "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdHTTP",
+        "LeaseholdJournal", "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdCrontab",
+        "LeaseholdHTTP",
     ]
 
     /// Returns the sorted paths of all files below a folder with one of the extensions.

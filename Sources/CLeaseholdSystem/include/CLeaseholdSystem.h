@@ -263,6 +263,8 @@ int32_t leasehold_kill(int32_t pid, int32_t signal);
 int32_t leasehold_process_id(void);
 int32_t leasehold_parent_id(void);
 bool leasehold_is_root(void);
+// Returns -1 if there is no such user.
+int64_t leasehold_user_id(const char *name);
 long leasehold_executable_path(char *buffer, size_t capacity);
 int32_t leasehold_working_directory(char *buffer, size_t capacity);
 // Replaces the program of this process. Returns only if that fails.

@@ -12,7 +12,7 @@ extension RawSpan {
     package var namePrefixError: LeaseError? { byteCount <= Limits.nameBytes ? nil : .nameInvalid }
 
     /// The error if a lease of this name can only be acquired together with its record.
-    var reservedNameError: LeaseError? { ReservedNamespace(of: self) == nil ? nil : .nameReserved }
+    package var reservedNameError: LeaseError? { ReservedNamespace(of: self) == nil ? nil : .nameReserved }
 }
 
 extension Settings {

@@ -5,7 +5,8 @@ internal import LeaseholdSystem
 
 /// How a run gets its occurrence, for `runJob` and `leasehold run`.
 package enum JobSchedule {
-    case cron(String, zone: String)
+    /// The job fires at the times of all expressions.
+    case cron([String], zone: String)
     case calendar(CalendarPeriod, at: String?, zone: String?)
     case named(String)
 
@@ -40,10 +41,16 @@ package enum JobSchedule {
 
     private func run(at time: WallTime, spelling: Spelling) throws(LeaseholdError) -> ScheduledRun {
         switch self {
-        case .cron(let expression, let zone):
+        case .cron(let expressions, let zone):
             let rules = try Self.rules(ofZone: zone)
-            do throws(CronError) { return try CronSchedule(expression).run(at: time, in: rules) } catch {
-                throw .refused(.argumentInvalid("the schedule '\(printable(expression))' \(error.cause)"))
+            var schedules: [CronSchedule] = []
+            for expression in expressions {
+                do { schedules.append(try CronSchedule(expression)) } catch {
+                    throw Self.refusal(of: [expression], error)
+                }
+            }
+            do { return try CronSchedule.run(of: schedules, at: time, in: rules) } catch {
+                throw Self.refusal(of: expressions, error)
             }
         case .calendar(let period, let firing, let zone):
             try Self.checkCompleteness(of: period, at: firing, zone: zone, spelling: spelling)
@@ -57,6 +64,11 @@ package enum JobSchedule {
                 .argumentInvalid(
                     "an occurrence must have 1 to \(Limits.occurrenceBytes) bytes, and no control characters"))
         }
+    }
+
+    private static func refusal(of expressions: [String], _ error: CronError) -> LeaseholdError {
+        let list = expressions.map { "'\(printable($0))'" }.joined(separator: " or ")
+        return .refused(.argumentInvalid("the schedule \(list) \(error.cause)"))
     }
 
     private static func checkCompleteness(
@@ -90,7 +102,7 @@ package enum JobSchedule {
     }
 
     /// Reads the database each time, so that a program sees its updates.
-    private static func rules(ofZone name: String) throws(LeaseholdError) -> ZoneRules {
+    package static func rules(ofZone name: String) throws(LeaseholdError) -> ZoneRules {
         if name == "UTC" { return .utc }
         // The database has these names, but as fixed offsets. A scheduler in their regions fires an hour earlier in
         // summer, which could fall into the previous occurrence.

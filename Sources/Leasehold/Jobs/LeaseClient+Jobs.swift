@@ -76,7 +76,7 @@ extension LeaseClient {
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
         try await runJob(
-            name, .cron(schedule, zone: zone), maxAttempts, force, ttl, wait,
+            name, .cron([schedule], zone: zone), maxAttempts, force, ttl, wait,
             WorkOptions(grace, progressTimeout, onLoss, timeout), body)
     }
 

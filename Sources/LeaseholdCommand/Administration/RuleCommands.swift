@@ -64,14 +64,7 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let source = arguments.positionals[0]
         let path = source == "-" ? "standard input" : source
-        let bytes: [UInt8]
-        do throws(FileReadError) { bytes = try FileSystem.readAll(source, maxBytes: RuleFile.maxBytes, .once) } catch {
-            if case .tooLarge = error { throw CommandError(.usage, "\(path): \(error)") }
-            throw CommandError(.ioError, "\(path): \(error)")
-        }
-        guard let text = String(validating: bytes, as: UTF8.self) else {
-            throw CommandError(.usage, "\(path) is not valid UTF-8; save it with that encoding")
-        }
+        let text = try readTextFile(source, maxBytes: RuleFile.maxBytes)
         let file = try RuleFile(text, path: path)
         var session = try ClientSession(arguments)
         let current = try session.readRights()

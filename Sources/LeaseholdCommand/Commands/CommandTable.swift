@@ -6,7 +6,7 @@ extension CommandGroup {
         CommandGroup("Get started", [.dev, .run, .status]),
         CommandGroup("Hold leases", [.acquire, .renew, .release, .update, .transfer, .cancel]),
         CommandGroup("Read and watch leases", [.get, .list, .watch, .history, .check, .partitions]),
-        CommandGroup("Manage scheduled jobs", [.jobList, .jobForget]),
+        CommandGroup("Manage scheduled jobs", [.crontab, .jobList, .jobForget]),
         CommandGroup(
             "Use services and records",
             [.serviceRegister, .serviceMembers, .recordGet, .recordList, .recordPut, .recordDelete]),
@@ -42,7 +42,7 @@ extension Subcommand {
 
     /// The entries of the short help, which must fit on one screen.
     static let everyday: [(word: String, summary: String)] =
-        [Subcommand.dev, .run, .acquire, .release, .get, .list, .history, .revoke, .pause, .status, .serve]
+        [Subcommand.dev, .run, .crontab, .acquire, .release, .get, .list, .history, .revoke, .pause, .status, .serve]
         .map { (word: $0.name, summary: $0.summary) } + everydayGroups
 
     private static let everydayGroups: [(word: String, summary: String)] = [

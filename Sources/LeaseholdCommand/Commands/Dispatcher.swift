@@ -49,6 +49,7 @@ package struct Dispatcher: Sendable {
                 } catch { throw configured.addingOrigins(to: error) }
             }
         } catch {
+            if name == Subcommand.crontab.name { Subcommand.writeRefusedCrontab() }
             if Self.isServer(name), logFormat != .table { Self.logAsJSON(error) } else { output.write(error) }
             if let signal = error.signal { CurrentProcess.end(bySignal: signal) }
             return error.exitStatus

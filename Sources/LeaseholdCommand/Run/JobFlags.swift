@@ -8,7 +8,7 @@ internal import LeaseholdSystem
 extension Flag {
     /// The flags that make a command a scheduled job.
     static let job: [Flag] = [
-        .value("schedule", "CRON", "run once for each time of the scheduler's cron expression, such as '0 9 * * 1-5'")
+        .repeated("schedule", "CRON", "run once for each time of a cron expression, such as '0 9 * * 1-5'; repeatable")
             .confused(with: "cron", advice: "use --schedule"),
         .value("once-per", "PERIOD", "run once per calendar period, such as 15m, 1h, day, week or month"),
         .value(
@@ -47,7 +47,7 @@ extension Arguments {
         guard forms.count <= 1 else { throw CommandError(.usage, "give --\(forms[0]) or --\(forms[1]), not both") }
         if let word = text("once-per") { return .calendar(try period(word), at: text("at"), zone: text("zone")) }
         guard text("at") == nil else { throw CommandError(.usage, "--at needs --once-per") }
-        guard let expression = text("schedule") else {
+        guard text("schedule") != nil else {
             guard text("zone") == nil else { throw CommandError(.usage, "--zone needs --schedule or --once-per") }
             return text("once-for").map(JobSchedule.named)
         }
@@ -55,7 +55,7 @@ extension Arguments {
             throw CommandError(
                 .usage, "--schedule needs the time zone of your scheduler, as in --zone UTC or --zone Europe/Berlin")
         }
-        return .cron(expression, zone: zone)
+        return .cron(texts("schedule"), zone: zone)
     }
 
     private func period(_ word: String) throws(CommandError) -> CalendarPeriod {

@@ -14,7 +14,7 @@ extension Subcommand {
             .value(
                 "wait", "TIME", "how long to wait if the lease is held or paused, or forever (default 0s)",
                 choices: ["forever"]),
-            .boolean("quiet", "print nothing if another client holds the lease"),
+            .boolean("quiet", "print nothing if another client holds the lease, or if a job starts late"),
             .value("held-exit", "N", "the exit status if the lease is held or the budget is exhausted (default 75)"),
             .boolean("record", "pass the lease's record in the file LEASE_RECORD, and save it after exit 0"),
             .value("holder", "LABEL", "a human-readable label for the holder (default HOST:PID)"),
@@ -47,22 +47,22 @@ extension Subcommand {
             let the resource check the fencing token. Never use sudo inside the command,
             because its processes could outlive the lease; write sudo leasehold run instead.
 
-            With --schedule, several machines can have the same crontab. One machine runs
+            With --schedule, a scheduler can start the same job on several machines. One runs
             the command, while the others wait for up to one period by default, and skip
             their runs if it succeeds. The command must tolerate a second run, because an
-            outage can keep its success from being recorded.
-
-              0 3 * * *  /usr/bin/leasehold run jobs/report --schedule '0 3 * * *' --zone UTC -- report
+            outage can keep its success from being recorded. For cron, let leasehold crontab
+            write this call.
 
             Exits with the status of the command, or with 75 if the lease was not granted,
             79 if it was lost, and 124 after --max-hold.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold run jobs/report --wait 30s -- sh -c 'echo under token $LEASE_TOKEN'",
-        synonyms: ["lock", "flock", "mutex", "semaphore", "exec", "elect", "lead", "cron"]
+        synonyms: ["lock", "flock", "mutex", "semaphore", "exec", "elect", "lead"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let plan = try RunOptions(arguments)
         let heldStatus = try arguments.integer("held-exit", in: 0...255)
+        if let warning = plan.lateStartWarning, !arguments.has("quiet") { Runner.warn(printable(warning)) }
         if let count = plan.partitionCount {
             var runner = try PartitionRunner.prepare(plan, count: count, arguments)
             try runner.run()

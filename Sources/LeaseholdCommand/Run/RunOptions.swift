@@ -25,6 +25,8 @@ struct RunOptions {
     let outerLeases = OuterLease.list(from: CurrentProcess.environment(OuterLease.variable) ?? "")
     /// When the next run of a job is due.
     let nextRunAt: MonotonicTime?
+    /// Set if a scheduled run that is not forced starts long after its time.
+    let lateStartWarning: String?
     let sendsTerminateFirst: Bool
     /// Whether the list of processes shows all descendants. Otherwise an empty list proves nothing.
     let seesDescendants: Bool
@@ -48,6 +50,7 @@ struct RunOptions {
             lockDelay: try arguments.lockDelay(), budget: try arguments.budget(forLease: arguments.positionals[0]),
             job: job?.request)
         nextRunAt = job?.nextRunIn.map { SystemClocks.monotonic + $0 }
+        lateStartWarning = job.flatMap { Self.warning(ofLateRun: $0, name: arguments.positionals[0]) }
         wait = arguments.text("wait") == nil ? job.map { .upTo($0.defaultWait) } ?? .none : try arguments.wait()
         sendsTerminateFirst = try Self.readsTerminateFirst(arguments)
         stopGrace = try arguments.duration("grace") ?? CommandDeadlines.defaultGrace(ttl: ttl)
@@ -67,6 +70,12 @@ struct RunOptions {
         allowsHidden = arguments.has("allow-hidden")
         killsBackground = arguments.has("kill-background")
         acquire.wantsRecord = arguments.has("record")
+    }
+
+    private static func warning(ofLateRun run: ScheduledRun, name: String) -> String? {
+        guard let start = run.lateStart, !run.request.terms.isForced else { return nil }
+        return "this run of \(name) has started at \(start), and counts for the scheduled time "
+            + "\(run.request.occurrence); unless it is a retry, compare --schedule and --zone with those of your scheduler"
     }
 
     /// How long to wait for the processes that a successful command has left in its session. The next run of a periodic
@@ -92,7 +101,7 @@ struct RunOptions {
         guard !CurrentProcess.isRoot, !arguments.has("allow-hidden") else { return }
         let fileName = arguments.commandLine.first?.split(separator: UInt8(ascii: "/")).last ?? []
         let program = String(decoding: fileName, as: UTF8.self)
-        guard ["sudo", "su", "runuser", "doas", "pkexec"].contains(program) else { return }
+        guard programsThatChangeUser.contains(program) else { return }
         let run = "leasehold run \(printable(arguments.positionals.joined(separator: " "))) FLAGS -- COMMAND"
         let rightOrder = program == "su" ? "su USER -c '\(run)'" : "\(program) OPTIONS \(run)"
         throw CommandError(
@@ -157,7 +166,11 @@ struct RunOptions {
 
     /// The error for a command that could not be executed.
     func executionError(_ code: Errno) -> CommandError {
-        let message = "\(String(decoding: command[0], as: UTF8.self)) cannot be run: \(code)"
+        let program = String(decoding: command[0], as: UTF8.self)
+        let shellWords = ["cd", "export", "source", ".", "set", "exec", "umask", "ulimit", "if", "for", "while"]
+        let needsShell = shellWords.contains(program) || program.contains("=") || program.contains(" ")
+        let advice = code == .notFound && needsShell ? "; only a shell can run that, so write -- sh -c 'COMMAND'" : ""
+        let message = "\(program) cannot be run: \(code)\(advice)"
         return CommandError(code == .notFound ? .commandNotFound : .commandNotRunnable, message)
     }
 

@@ -8,6 +8,12 @@ package enum CurrentProcess {
     /// Whether the effective user is root.
     package static var isRoot: Bool { leasehold_is_root() }
 
+    /// Nil if this machine has no user with that name.
+    package static func id(ofUser name: String) -> Int? {
+        let id = unsafe leasehold_user_id(name)
+        return id < 0 ? nil : Int(id)
+    }
+
     package static func executablePath() throws(SystemError) -> String {
         var path = [CChar](repeating: 0, count: 4097)
         let length = try syscall(.open) { unsafe leasehold_executable_path(&path, path.count - 1) }

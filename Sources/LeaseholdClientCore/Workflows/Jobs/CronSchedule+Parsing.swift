@@ -18,9 +18,14 @@ extension CronSchedule {
     ]
 
     /// Parses the five fields of crontab(5), or a word such as `@daily`. Refuses what schedulers read differently.
-    package init(_ expression: String) throws(CronError) {
+    /// - Parameter allowsKubernetesForms: Whether to accept `?` and a step after one value, which Debian's cron refuses.
+    package init(_ expression: String, allowsKubernetesForms: Bool = true) throws(CronError) {
         guard expression.utf8.count <= Self.maxBytes else { throw CronError("is longer than \(Self.maxBytes) bytes") }
-        let words = try Self.fields(of: expression)
+        let kinds: [CronField.Kind] = [.minute, .hour, .dayOfMonth, .month, .dayOfWeek]
+        let words = zip(try Self.fields(of: expression), kinds).map { field, kind in
+            let text = allowsKubernetesForms ? kind.replacingKubernetesForms(in: field) : field
+            return text == "*/1" ? "*" : text
+        }
         minutes = try CronField(words[0], as: .minute)
         hours = try CronField(words[1], as: .hour)
         daysOfMonth = try CronField(words[2], as: .dayOfMonth)
@@ -30,7 +35,9 @@ extension CronSchedule {
     }
 
     private static func fields(of expression: String) throws(CronError) -> [String] {
-        let words = expression.replacingEach("\t", with: " ").split(at: " ")
+        let words = Array(expression.unicodeScalars).split(whereSeparator: \.properties.isWhitespace).map {
+            String(decoding: $0.flatMap(\.utf8), as: UTF8.self)
+        }
         if let word = words.first, word.hasPrefix("@") {
             guard word != "@reboot" else {
                 throw CronError("has no times, because each machine boots at another one: name the occurrence instead")
@@ -105,6 +112,15 @@ struct CronField: Hashable, Sendable {
 }
 
 extension CronField.Kind {
+    /// Writes `*` for `?`, and a range for `5/15`. In Kubernetes, that range ends with the field, and a week on Saturday.
+    fileprivate func replacingKubernetesForms(in field: String) -> String {
+        field.split(at: ",", omittingEmptySubsequences: false).map { item in
+            guard let (start, step) = item.split(atLast: "/") else { return item == "?" ? "*" : item }
+            guard value(of: start) != nil else { return start == "?" ? "*/\(step)" : item }
+            return "\(start)-\(isWeek ? 6 : range.upperBound)/\(step)"
+        }.joined(separator: ",")
+    }
+
     /// Parses `*`, a value or a range. `*` and a range may have a step.
     fileprivate func values(of item: String) throws(CronError) -> StrideThrough<Int> {
         let parts = item.split(at: "/", maxSplits: 1, omittingEmptySubsequences: false)

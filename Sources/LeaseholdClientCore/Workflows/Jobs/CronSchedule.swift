@@ -14,21 +14,40 @@ package struct CronSchedule: Hashable, Sendable {
 
     /// Returns the run that starts at a time. It belongs to the latest firing, or to one that is about to come.
     package func run(at time: WallTime, in zone: ZoneRules) throws(CronError) -> ScheduledRun {
+        try Self.run(of: [self], at: time, in: zone)
+    }
+
+    /// Returns the run of a job that fires at the times of all these schedules. There must be at least one.
+    package static func run(of schedules: [CronSchedule], at time: WallTime, in zone: ZoneRules) throws(CronError)
+        -> ScheduledRun
+    {
+        func firstFiring(after second: Int) throws(CronError) -> Int {
+            var first = Int.max
+            for schedule in schedules { first = min(first, try schedule.firstFiring(after: second, in: zone)) }
+            return first
+        }
+        func name(of second: Int) -> String {
+            let offset = zone.offset(atSecond: second)
+            return CalendarPeriod.minutes(1).name(atLocal: second + offset, offset: offset)
+        }
         let now = time.unixSeconds
-        var current = try latestFiring(through: now, in: zone)
-        var next = try firstFiring(after: now, in: zone)
+        var current = Int.min
+        for schedule in schedules { current = max(current, try schedule.latestFiring(through: now, in: zone)) }
+        var next = try firstFiring(after: now)
         func timeUntil(_ second: Int) -> Nanoseconds {
             .seconds(Int64(second - now)) - Nanoseconds(Int64(time.rawValue % 1_000_000_000))
         }
         if timeUntil(next) <= ScheduledRun.earlyTolerance(after: .seconds(Int64(next - current))) {
             current = next
-            next = try firstFiring(after: current, in: zone)
+            next = try firstFiring(after: current)
         }
-        let offset = zone.offset(atSecond: current)
         let gap = Nanoseconds.seconds(Int64(next - current))
-        return ScheduledRun(
-            CalendarPeriod.minutes(1).name(atLocal: current + offset, offset: offset),
-            period: min(max(gap, Limits.jobPeriod.lowerBound), Limits.jobPeriod.upperBound), nextRunIn: timeUntil(next))
+        let period = min(max(gap, Limits.jobPeriod.lowerBound), Limits.jobPeriod.upperBound)
+        var run = ScheduledRun(name(of: current), period: period, nextRunIn: timeUntil(next))
+        if ScheduledRun.isLate(by: .seconds(Int64(now - current)), gap: gap) {
+            run.lateStart = name(of: now - now % 60)
+        }
+        return run
     }
 
     // MARK: Firings, in Unix seconds

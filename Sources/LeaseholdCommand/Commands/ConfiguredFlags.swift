@@ -73,7 +73,7 @@ package struct ConfiguredFlags: Sendable {
         let origins = settings.filter { named.contains("--\($0.flag.name)") }.map {
             "; --\($0.flag.name) is set in \($0.origin)"
         }
-        guard error.code == .usage else { return error }
+        guard error.code == .usage, !origins.isEmpty else { return error }
         return CommandError(error.code, error.message + origins.joined(), details: error.details)
     }
 

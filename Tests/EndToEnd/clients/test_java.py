@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from harness import processes
+from harness.cron import without_late_warning
 from harness.examples import example
 from harness.manual import TIMEOUT, Program
 from harness.paths import TOP
@@ -121,8 +122,8 @@ def test_failed_job_is_repeated_and_then_skipped(start, line):
     assert "Caused by: java.lang.IllegalStateException: no data" in start("Throwing").result(status=1)
     [job] = line.value(None, "job", "list")
     assert job["failing"]
-    assert start("Report").result() == f"writing the report for {job['last_failure']['occurrence']}\n"
-    assert start("Report").result() == "already done\n"
+    assert without_late_warning(start("Report").result()) == f"writing the report for {job['last_failure']['occurrence']}\n"
+    assert without_late_warning(start("Report").result()) == "already done\n"
     assert results(line) == ["failed", "succeeded"]
 
 

@@ -12,6 +12,7 @@ import pytest
 
 from harness import libraries, manual
 from harness.cluster import Cluster
+from harness.cron import without_late_warning
 from harness.examples import all_examples, example, variants
 from harness.manual import LIBRARIES, TIMEOUT, Program, run_tool
 from harness.paths import BUILD, TOP
@@ -37,9 +38,9 @@ def cluster(stage):
     return cluster
 
 
-def as_script(table):
-    """The command of a crontab or a systemd unit, with `echo` in place of the reader's program."""
-    command = re.search(r"^(?:ExecStart=|(?:[\d*-]+ +){5})/usr/bin/(.*)", table, re.MULTILINE)[1]
+def as_script(unit):
+    """The command of a systemd unit, with `echo` in place of the reader's program."""
+    command = re.search(r"^ExecStart=/usr/bin/(.*)", unit, re.MULTILINE)[1]
     return command.replace("/usr/local/bin/", "echo ")
 
 
@@ -49,7 +50,7 @@ def starters(request, stage, cluster, tmp_path_factory):
     unused = set(request.param)
 
     def starter(shown):
-        language, source = ("sh", as_script(shown[1])) if shown[0] in ("cron", "ini") else shown
+        language, source = ("sh", as_script(shown[1])) if shown[0] == "ini" else shown
         source = re.sub(r"127\.0\.0\.1:760\d", cluster.nodes[1].http_address, source)
         command = manual.build(language, source, tmp_path_factory.mktemp(language), stage.binary)
 
@@ -245,19 +246,10 @@ def test_command_of_the_unit_waits_for_its_lease(start, line):
 @runs("job")
 def test_second_run_of_a_job_is_skipped(start, line):
     avoid_midnight()
-    first, second = start().result(), start().result()
+    first, second = (without_late_warning(start().result()) for _ in range(2))
     [job] = line.value(None, "job", "list")
     assert first == f"writing the report for {job['done'][0]}\n"
     assert second == ("" if start.is_shell else f"already done by {job['last_success']['holder']}\n")
-
-
-@runs("job-crontab")
-def test_command_of_a_crontab_runs_once_for_each_day(starters, line):
-    for start in starters:
-        output = start().result() + start().result()
-        # The day can end between the runs.
-        assert output == "report\n" * len(line.value(None, "job", "list")[0]["done"])
-        line.value(None, "job", "forget", "jobs/report")
 
 
 @runs("partitions", "partitions-show")

@@ -9,7 +9,7 @@ import textwrap
 
 import pytest
 
-from harness import processes
+from harness import crontabs, processes
 from harness.command_line import CommandLine
 from harness.gateway import API, Caller, reachable
 from harness.members import voters
@@ -83,7 +83,7 @@ AS_ADMINISTRATOR = {
 }
 #: The voters after each example.
 WITH_LEARNER = {"node promote": [1, 2, 3, 4], "node replace": [1, 2, 4], "node remove": [1, 2]}
-WITH_OWN_TEST = ["dev", "serve", "gateway", "credential revoke"]
+WITH_OWN_TEST = ["dev", "serve", "gateway", "credential revoke", "crontab"]
 #: What the `sleep 1` of an example waits for. A busy machine can take longer than that second.
 AWAITED = {
     "partitions": "(for node in ${LEASEHOLD_ENDPOINTS//,/ }; do leasehold partitions orders --endpoints $node || exit; done)",
@@ -130,6 +130,11 @@ def test_examples_work_with_dev(stage, dev):
     wait_for(lambda: dev.line.run("node", "health", first, "--ready")[0] == 0, 30, "readiness of node 1")
     for name, pattern in WITH_DEV.items():
         assert re.search(pattern, run(stage, dev.line, name, {"127.0.0.1:7401": first})), name
+
+
+def test_example_of_crontab_translates_its_file(stage):
+    output = run(stage, CommandLine(stage.binary, ""), "crontab", {"zone UTC": f"zone {crontabs.ZONE}"})
+    assert "leasehold run jobs/date --schedule" in output
 
 
 def test_examples_work_for_an_administrator(stage):

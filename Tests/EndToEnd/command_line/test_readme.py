@@ -5,11 +5,10 @@ import os
 import pathlib
 import re
 import shlex
-import time
 
 import pytest
 
-from harness import cron, first_session, processes
+from harness import cron, crontabs, first_session, processes
 from harness.command_line import Dev
 from harness.deployment import session, succeed
 from harness.examples import example
@@ -135,26 +134,30 @@ def test_build_from_source_puts_the_program_on_the_path():
     assert succeed(["bash", "-ec", script], 1400, cwd=TOP).endswith(f"{TOP}/.build/release/leasehold\n")
 
 
-@pytest.mark.parametrize("crontab", [example("readme-crontab"), example("job-crontab")], ids=["readme", "manual"])
-def test_crontab_runs_its_command_once_in_the_environment_of_cron(home, crontab):
-    """The cluster of `dev` needs no settings. deployment/test_systemd.py uses those of the manual."""
-    environment = cron.ENVIRONMENT | {"HOME": str(home)}
-    command = cron.command_of(crontab).replace("/usr/bin/", "leasehold/.build/debug/")
-    command = re.sub(r"/usr/local/bin/\w+", "date >>report.log", command)
+@pytest.mark.parametrize(
+    ("source", "program", "hour"),
+    [(example("readme-crontab"), "digest", "03"), (example("job-crontab"), "report", "09")],
+    ids=["readme", "manual"],
+)
+def test_crontab_runs_its_command_once_in_the_environment_of_cron(home, stage, source, program, hour):
+    """The cluster of `dev` needs no certificate. deployment/test_systemd.py uses the settings of the manual."""
+    crontabs.write_program(home / program, "echo ran >>runs; echo result")
+    (home / "jobs.cron").write_text(crontabs.adapted(source, "localhost", home, crontabs.ZONE))
+    job = crontabs.jobs_of(terminal(home, f"{PATH}leasehold crontab ~/jobs.cron"))[0]
+    clock = cron.clock_at(cron.build_step_clock(stage), crontabs.local_second(f"2026-07-03T{hour}:00:01"))
     for _ in range(2):
         # cron would send any output as mail.
-        assert processes.run(["/bin/sh", "-c", command], 60, env=environment, cwd=home) == (0, "", "")
-    assert len((home / "report.log").read_text().splitlines()) == 1, "runs of the command"
+        assert job.fire(home, **clock) == (0, "", "")
+    assert (home / "runs").read_text() == "ran\n"
+    assert [path.read_text() for path in home.glob(f"{program}.*")] == ["result\n"]
 
 
-def test_command_of_the_cronjob_runs_once_for_each_day(home):
+def test_command_of_the_cronjob_runs_once_for_each_day(home, stage):
     manifest = example("k8s-cronjob")
-    command = json.loads(re.search(r"command: (\[.*?\])", manifest, re.DOTALL)[1])
-    assert command[command.index("--schedule") + 1] == re.search(r'schedule: "(.*)"', manifest)[1]
-    assert command[command.index("--zone") + 1] == re.search(r"timeZone: (\S+)", manifest)[1]
-    # The job's day must not end between the two runs.
-    command[command.index("--schedule") + 1] = time.strftime("%M %H * * *", time.gmtime(time.time() - 3600))
-    run = shlex.join([*command[:-1], "echo", "report"])
+    assert 'schedule: &schedule "0 3 * * *"\n  timeZone: &zone UTC\n' in manifest
+    assert '"--schedule", *schedule, "--zone", *zone,' in manifest
+    clock = cron.clock_at(cron.build_step_clock(stage), cron.unix_time("2026-07-03T03:00:05Z"))
+    run = shlex.join(["env", *map("=".join, clock.items()), *cron.cronjob_command(manifest)[:-1], "echo", "report"])
     assert terminal(home, f"{PATH}{run} && {run}") == "report\n"
 
 

@@ -134,6 +134,16 @@ def draw_start(source, years):
     return start
 
 
+def as_cron_spells_it(expression):
+    """Replaces the forms of Kubernetes: `?`, `*/1`, and a step after one value, whose range ends with the field."""
+    fields = expression.split()
+    if len(fields) != 5:
+        return expression
+    fields = [re.sub(r"(^|,)\?(?=$|[,/])", r"\1*", field) for field in fields]
+    fields = [re.sub(r"(^|,)(\w+)/", rf"\1\2-{last}/", field) for field, last in zip(fields, (59, 23, 31, 12, 6))]
+    return " ".join("*" if field == "*/1" else field for field in fields)
+
+
 def cronsim_firings(start):
     """Returns the firings from before a start through the second one after it, or None if cronsim finds none."""
     site.addsitedir(str(packages.installed("cronsim")))
@@ -150,7 +160,7 @@ def cronsim_firings(start):
                 raise StopIteration
             super().tick(seconds)
 
-    expression = WORDS.get(start.expression.strip(), start.expression)
+    expression = WORDS.get(start.expression.strip(), as_cron_spells_it(start.expression))
     with contextlib.suppress(CronSimError, StopIteration):
         # Within a repeated hour, cronsim can return a time on the wrong side of its argument. So the search begins earlier.
         earlier = next(Search(expression, local_time(start.second - 3 * HOUR, start.zone), reverse=True))
@@ -165,11 +175,9 @@ def cronsim_firings(start):
 
 def deliberate_refusal(expression):
     """Returns why Leasehold must refuse an expression that cronsim accepts, or None."""
-    fields = WORDS.get(expression.strip(), expression).split()
+    fields = WORDS.get(expression.strip(), as_cron_spells_it(expression)).split()
     if len(fields) != 5:
         return "a field for seconds"
-    if re.search(r"(^|[ ,])\w+/", expression):
-        return "a step without a range"
     if re.search("[L#]", fields[2] + fields[4]):
         return "L or # of Quartz"
     days = [fields[2], fields[4]]
@@ -181,7 +189,7 @@ def deliberate_refusal(expression):
 def has_step_in_range_of_one(expression):
     """cronsim reads 5-5/2 as 5-59/2, but cron reads it as 5."""
     numbers = {name: str(number) for names in (MONTHS, WEEKDAYS) for number, name in names.items()}
-    ranges = re.findall(r"(\w+)-(\w+)/", expression.lower())
+    ranges = re.findall(r"(\w+)-(\w+)/", as_cron_spells_it(expression).lower())
     return any(len({numbers.get(end, end).lstrip("0") for end in ends}) == 1 for ends in ranges)
 
 
@@ -210,7 +218,7 @@ def compare(line, step_clock, starts):
 def check_with_cron(cron, start, run):
     """Runs cron from before the occurrence through the next run."""
     first, last = min(unix_time(run.occurrence), start.second) - 3 * HOUR, unix_time(run.next_run)
-    (firings,) = cron.minutes([start.expression], start.zone, first, last)
+    (firings,) = cron.minutes([as_cron_spells_it(start.expression)], start.zone, first, last)
     assert last in firings, f"{start}: cron does not fire at the next run of {run}"
     assert run == expected_run(start, firings), f"{start}: cron disagrees"
 

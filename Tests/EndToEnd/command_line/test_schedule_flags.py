@@ -2,8 +2,9 @@
 
 import pytest
 
+from harness import processes
 from harness.cluster import Cluster
-from harness.cron import Run, Start, build_step_clock, observe_runs, unix_time
+from harness.cron import Run, Start, build_step_clock, clock_at, observe_runs, unix_time
 
 DAILY = ["--schedule", "0 3 * * *"]
 UTC = ["--zone", "UTC"]
@@ -73,7 +74,6 @@ CAUSES = {
     "0 3 * * monday": "has 'monday' as its day of the week: use * or 0 to 7, or sun to sat",
     "0 3 * * fri-sun": "write 7 for a Sunday at its end",
     "*/0 3 * * *": "a step is a number above 0",
-    "5/15 3 * * *": "a step needs * or a range, as in 5-59/15",
 }
 
 
@@ -86,6 +86,63 @@ def test_wrong_expression_is_refused_with_its_cause(line, expression):
 
 def test_tabs_and_extra_spaces_do_not_change_a_schedule(line, step_clock):
     friday = unix_time("2026-07-03T09:00:01+01:00")
-    spellings = ["0 9 * * 1-5", "0\t9\t*\t*\t1-5", "  0   9 * *  1-5 ", "0 9 * * 1-5\t"]
+    spellings = ["0 9 * * 1-5", "0\t9\t*\t*\t1-5", "  0   9 * *  1-5 ", "0 9 * * 1-5\t", "0 9 * * 1-5\n"]
     runs = observe_runs(line, step_clock, "spaces/", [Start(spelling, "Europe/London", friday) for spelling in spellings])
     assert runs == [Run("2026-07-03T09:00+01:00", 3 * 86_400, "2026-07-06T09:00+01:00")] * len(spellings)
+
+
+def test_forms_of_kubernetes_are_accepted(line, step_clock):
+    friday = unix_time("2026-07-03T09:05:01Z")
+    starts = [Start(spelling, "UTC", friday) for spelling in ("5/15 * * * *", "5 9 ? * FRI", "5 9 */1 * 1-5")]
+    assert observe_runs(line, step_clock, "kubernetes/", starts) == [
+        Run("2026-07-03T09:05Z", 900, "2026-07-03T09:20Z"),
+        Run("2026-07-03T09:05Z", 7 * 86_400, "2026-07-10T09:05Z"),
+        Run("2026-07-03T09:05Z", 3 * 86_400, "2026-07-06T09:05Z"),
+    ]
+
+
+@pytest.fixture
+def run_at(line, step_clock, request):
+    """Starts the test's own job at a time of one day. Its command prints the occurrence."""
+
+    def run(time, *flags):
+        command = [line.binary, "run", request.node.name, *flags, *UTC, "--", "printenv", "LEASE_OCCURRENCE"]
+        return processes.run(command, 30, env=line.environment | clock_at(step_clock, unix_time(f"2026-07-03T{time}Z")))
+
+    return run
+
+
+def test_repeated_schedules_make_one_job(run_at):
+    both = [*DAILY, "--schedule", "30 15 * * *"]
+    assert run_at("03:00:01", *both) == (0, "2026-07-03T03:00Z\n", "")
+    assert run_at("15:30:01", *both) == (0, "2026-07-03T15:30Z\n", "")
+
+
+def test_late_start_warns_whether_it_runs_or_is_skipped(run_at):
+    for output in "2026-07-03T03:00Z\n", "":
+        status, printed, error = run_at("15:00:01", *DAILY)
+        assert (status, printed, error.count("\n")) == (0, output, 1)
+        assert "has started at 2026-07-03T15:00Z, and counts for the scheduled time 2026-07-03T03:00Z" in error
+        assert "compare --schedule and --zone" in error
+
+
+def test_quiet_and_forced_runs_do_not_warn(run_at):
+    for flag in "--quiet", "--force":
+        assert run_at("15:00:01", *DAILY, flag) == (0, "2026-07-03T03:00Z\n", "")
+
+
+@pytest.mark.parametrize(
+    ("schedule", "in_time", "late"),
+    [("0 3 * * *", "03:15:00", "03:15:01"), ("*/10 * * * *", "03:05:00", "03:05:01"), ("*/3 * * * *", "03:01:59", "03:02:00")],
+    ids=["15-minutes", "half-the-period", "two-minutes"],
+)
+def test_start_is_late_after(run_at, schedule, in_time, late):
+    assert run_at(in_time, "--schedule", schedule) == (0, "2026-07-03T03:00Z\n", "")
+    assert "counts for the scheduled time" in run_at(late, "--schedule", schedule)[2]
+
+
+@pytest.mark.parametrize(("word", "needs_shell"), [("cd", True), ("MODE=full", True), ("no-such-program", False)])
+def test_error_for_a_word_of_the_shell_advises_a_shell(line, word, needs_shell):
+    status, _, error = line.run("run", f"shell/{word}", "--", word, "/tmp")
+    assert status == 127 and f"{word} cannot be run" in error
+    assert ("sh -c" in error) == needs_shell

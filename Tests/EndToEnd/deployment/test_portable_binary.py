@@ -1,13 +1,12 @@
 """The manual's portable binary, in a Debian without Swift. No container engine runs here, so the test follows the Dockerfile."""
 
-import json
 import os
 import re
 import shlex
 
 import pytest
 
-from harness import processes
+from harness import cron, processes
 from harness.deployment import debian_root, succeed
 from harness.examples import example
 from harness.paths import TOP
@@ -55,10 +54,11 @@ def test_command_of_the_cronjob_runs_in_its_image_without_swift(portable_binary,
         variables = ["PATH=/usr/bin", f"LEASEHOLD_ENDPOINTS={cluster.endpoints}", "LEASEHOLD_TLS=/tls"]
         return processes.run([*enter, "env", "-i", *variables, *command], 60, cwd=stage.directory)
 
-    command = json.loads(re.search(r"command: (\[.*?\])", example("k8s-cronjob"), re.DOTALL)[1])
+    command = cron.cronjob_command(example("k8s-cronjob"))
     # Unlike UTC, a region needs the time zone data of the image.
     command[command.index("--zone") + 1] = "Europe/London"
-    assert run_in_image(portable_binary, [*command[:-1], "echo", "report"]) == (0, "report\n", "")
+    status, output, error = run_in_image(portable_binary, [*command[:-1], "echo", "report"])
+    assert (status, output, cron.without_late_warning(error)) == (0, "report\n", "")
 
     if "libswiftCore" in succeed(["ldd", stage.binary]):
         status, _, error = run_in_image(stage.binary, ["leasehold", "version"])

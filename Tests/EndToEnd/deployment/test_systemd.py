@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 
-from harness import cron, manual, processes
+from harness import manual, processes
 from harness.certificates import AUTHORITY, issue, signer
 from harness.deployment import DebianMachine, build_packages, debian_root, session, succeed
 from harness.examples import example
@@ -222,16 +222,25 @@ def prepare_application(machine, operator, program, script):
 
 def test_crontab_runs_its_job_on_one_machine(machines, operator):
     """The machines have Debian's cron, because logrotate depends on it."""
-    crontab = example("job-crontab")
-    entry = f"* * * * *  {cron.command_of(crontab)} >>/tmp/mail 2>&1; echo $? >>/tmp/status"
+    source = example("job-crontab").replace("Europe/London", "UTC").replace("0 9 * * 1-5", "* * * * *")
+    # This job shows that cron has fired on a machine that skips the report.
+    source += "everywhere\n* * * * *  touch /tmp/fired\n"
     for machine in machines:
-        prepare_application(machine, operator, "/usr/local/bin/report", "echo report")
-        machine.path("/root/crontab").write_text("\n".join([*crontab.splitlines()[:-1], entry, ""]))
-        machine.shell("crontab -u ana crontab")
+        prepare_application(machine, operator, "/usr/local/bin/report", "echo $LEASE_OCCURRENCE | tee -a /tmp/runs")
+        machine.path("/tmp/jobs.cron").write_text(source)
+        machine.shell("ln -sf /usr/share/zoneinfo/UTC /etc/localtime; install -d -o ana /srv/app /shared /home/ana")
+        machine.shell("cp /usr/local/bin/report /tmp/jobs.cron /srv/app; cd /srv/app; chmod 644 jobs.cron")
+        machine.shell(f"cd /srv/app; runuser -u ana -- sh -c {shlex.quote(example('job-crontab-install'))}")
     for machine in machines:
-        statuses = wait_for(lambda: machine.run("cat /tmp/status")[1], 150, "a run of cron", 1)
-        assert set(statuses.split()) == {"0"}, machine.path("/tmp/mail").read_text()
-    assert "".join(machine.path("/tmp/mail").read_text() for machine in machines) == "report\n"
+        wait_for(machine.path("/tmp/fired").exists, 150, "a run of cron", 1)
+        machine.shell("crontab -r -u ana")
+    wait_for(lambda: [job for job in operator.json("job list jobs/report") if job["done"]], 60, "the success", 1)
+    for machine in machines:
+        wait_for(lambda: machine.run("grep -qsx $(id -u ana) <(stat -c %u /proc/[0-9]*)")[0] != 0, 60, "the end of the jobs", 1)
+    workers = [machine for machine in machines if machine.path("/tmp/runs").exists()]
+    runs = [run for machine in workers for run in machine.path("/tmp/runs").read_text().split()]
+    assert sorted(runs) == sorted(operator.json("job list jobs/report")[0]["done"]), "one run for each minute"
+    assert [machine for machine in machines if machine.path("/shared/report.csv").exists()] == workers
 
 
 def test_unit_runs_its_command_on_one_machine_and_returns_as_a_standby(machines, operator):

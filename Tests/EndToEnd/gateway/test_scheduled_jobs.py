@@ -1,8 +1,6 @@
 """Scheduled jobs over HTTP and from Python, and the examples of their page in the manual."""
 
 import json
-import os
-import re
 import sys
 import time
 
@@ -59,15 +57,6 @@ def python(address, code):
     """The command and the environment of a program that has a `client`."""
     start = f"import leasehold\nclient = leasehold.Client('http://{address}')\n"
     return [sys.executable, "-B", "-c", start + code], environment()
-
-
-def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
-    avoid_midnight()
-    os.symlink(stage.binary, f"{stage.directory}/leasehold")
-    line = CommandLine(stage.binary, cluster.endpoints, PATH=f"{stage.directory}:{os.environ['PATH']}")
-    status, output, error = processes.run(["bash", "-c", example("job-force")], 60, env=line.environment)
-    assert status == 0, error
-    assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed.*\) .*\n", output), output
 
 
 def test_requests_of_the_manual_record_a_success_and_skip_the_second_run(address):

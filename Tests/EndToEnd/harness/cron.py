@@ -3,8 +3,10 @@
 import dataclasses
 import datetime
 import itertools
+import json
 import os
 import pathlib
+import re
 import shutil
 import tempfile
 import time
@@ -13,7 +15,7 @@ import zoneinfo
 import pytest
 
 from harness import packages, processes
-from harness.paths import PROGRAMS
+from harness.paths import BUILD, PROGRAMS
 
 #: Hides the crontabs of the host, and the lock file of its cron.
 _BOOT = """
@@ -21,21 +23,27 @@ mount --bind "$1" /etc
 mount -t tmpfs tmpfs /run
 mount -t tmpfs tmpfs /var/spool
 mkdir -p /var/spool/cron/crontabs
+mount --bind /etc/spool /var/spool/cron/crontabs
 shift
 exec env -i "$@"
 """
-_CLOCK_FILE = "/run/clock"
+#: Has the time of the cron that has started a job.
+CLOCK_FILE = "/run/clock"
 _MAX_PERIOD = 366 * 86_400
 #: All that Debian's cron sets, apart from HOME and the variables of the crontab.
 ENVIRONMENT = {"LOGNAME": "ana", "PATH": "/usr/bin:/bin", "SHELL": "/bin/sh"}
 
 
-def command_of(crontab):
-    """The command in the last line of a printed crontab. It gets a rare schedule, so that its occurrence outlasts the test."""
-    schedule, command = crontab.splitlines()[-1].split("  ", 1)
-    assert "%" not in command, "cron ends a command at a percent sign"
-    assert f"--schedule '{schedule}'" in command, "the line and its flag must have the same schedule"
-    return command.replace(schedule, "0 0 29 2 *")
+def cronjob_command(manifest):
+    """The command of a CronJob, with the values of its YAML anchors."""
+    anchors = dict(re.findall(r'&(\w+) "?([^"\n]+)', manifest))
+    command = re.search(r"command: (\[.*?\])", manifest, re.DOTALL)[1]
+    return json.loads(re.sub(r"\*(\w+)", lambda alias: json.dumps(anchors[alias[1]]), command))
+
+
+def without_late_warning(output):
+    """An example with a fixed schedule starts late at most times of the day."""
+    return re.sub(r"(?m)^leasehold: this run of \S+ has started at .*\n", "", output)
 
 
 def unix_time(text):
@@ -54,6 +62,11 @@ def build_step_clock(stage):
     status, _, error = processes.run(["clang", "-O", "-shared", "-fPIC", "-o", library, PROGRAMS / "step-clock.c"], 60)
     assert status == 0, error
     return library
+
+
+def clock_at(step_clock, second):
+    """The variables that stop a program's wall clock at this time."""
+    return {"LD_PRELOAD": step_clock, "STEP_CLOCK_START": str(second)}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,7 +106,7 @@ def observe_runs(line, step_clock, prefix, starts):
     for number, start in enumerate(starts):
         name = f"{prefix}{number}"
         flags = ["--schedule", start.expression, "--zone", start.zone]
-        clock = {"LD_PRELOAD": step_clock, "STEP_CLOCK_START": str(start.second)}
+        clock = clock_at(step_clock, start.second)
         began = time.time()
         command = [line.binary, "run", name, *flags, "--", "printenv", "LEASE_OCCURRENCE"]
         status, output, error = processes.run(command, 30, env=line.environment | clock)
@@ -113,17 +126,63 @@ def observe_runs(line, step_clock, prefix, starts):
     return [run_of(name, start) if results[name] else None for name, start in zip(results, starts)]
 
 
+def _skip_without_namespaces():
+    if os.geteuid() != 0 or processes.run(["unshare", "--mount", "--pid", "--fork", "--mount-proc", "true"], 20)[0] != 0:
+        pytest.skip("needs root, and the right to create mount and PID namespaces")
+
+
+class Machine:
+    """A machine with its own /etc, crontabs and processes, whose only user is root. It changes nothing on the host.
+
+    It has no /etc/localtime if `zone` is None.
+    """
+
+    def __init__(self, stage, zone):
+        _skip_without_namespaces()
+        directory = pathlib.Path(tempfile.mkdtemp(prefix="machine-", dir=stage.directory))
+        self.etc, self.home, self._programs = directory / "etc", directory / "home", directory / "bin"
+        for each in (self.home, self._programs, *(self.etc / name for name in ("pam.d", "cron.d", "spool"))):
+            each.mkdir(parents=True)
+        (self._programs / "leasehold").symlink_to(stage.binary)
+        self.write("passwd", [f"root:x:0:0::{self.home}:/bin/sh"])
+        self.write("group", ["root:x:0:"])
+        self.write("pam.d/cron", [f"{kind} required pam_permit.so" for kind in ("auth", "account", "session")])
+        shutil.copy("/etc/ld.so.cache", self.etc)
+        if zone:
+            shutil.copy(f"/usr/share/zoneinfo/{zone}", self.etc / "localtime")
+        self._boot = ["unshare", "--mount", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", _BOOT, "sh", self.etc]
+
+    def write(self, name, lines):
+        """Writes a file below /etc."""
+        (self.etc / name).write_text("".join(f"{line}\n" for line in lines))
+        (self.etc / name).chmod(0o644)
+
+    def shell(self, script):
+        """Runs commands in root's home. Returns the exit status, standard output and standard error."""
+        variables = [f"PATH={self._programs}:{BUILD}/cron:/usr/bin:/bin", f"HOME={self.home}"]
+        return processes.run([*self._boot, *variables, "sh", "-c", script], 60, cwd=self.home)
+
+    def cron_command(self, step_clock, first, last, pauses=True):
+        """The command that runs Debian's cron from `first` through `last`. A minute lasts until all its jobs have ended."""
+        # Cron wakes one second after each minute, and runs nothing in the minute in which it starts.
+        clock = {"START": first // 60 * 60 - 59, "END": last + 1, "FILE": CLOCK_FILE, "MIN_SLEEP": 0 if pauses else 60}
+        variables = [f"LD_PRELOAD={step_clock}", *(f"STEP_CLOCK_{key}={value}" for key, value in clock.items())]
+        return [*self._boot, *variables, "TZ=:/etc/localtime", packages.cron_program(), "-f", "-L", "0"]
+
+    def run_cron(self, step_clock, first, last, pauses=True):
+        status, _, error = processes.run(self.cron_command(step_clock, first, last, pauses), 600)
+        assert status == 0, error
+
+
 class Cron:
-    """Debian's cron, in namespaces of its own. It changes nothing on the host."""
+    """Debian's cron, on a new `Machine` for each run."""
 
     def __init__(self, stage, step_clock):
-        if os.geteuid() != 0 or processes.run(["unshare", "--mount", "--pid", "--fork", "--mount-proc", "true"], 20)[0] != 0:
-            pytest.skip("cron needs root, and the right to create mount and PID namespaces")
-        self._program = packages.cron_program()
-        self._directory = stage.directory
+        _skip_without_namespaces()
+        self._stage = stage
         self._step_clock = step_clock
         #: The beginning of a crontab's command whose program sees the clock of cron.
-        self.with_clock = f"LD_PRELOAD={step_clock} STEP_CLOCK_START=$(cat {_CLOCK_FILE})"
+        self.with_clock = f"LD_PRELOAD={step_clock} STEP_CLOCK_START=$(cat {CLOCK_FILE})"
 
     def run(self, entries, zone, first, last, pauses=True):
         """Runs pairs of an expression and a command from `first` through `last`. Returns the times of each entry's firings.
@@ -131,32 +190,15 @@ class Cron:
         When cron catches up with a skipped hour, it pauses for 10 s between the minutes that have jobs. Without `pauses`, that
         takes no time. If cron refuses one expression, it ignores all entries.
         """
-        etc = pathlib.Path(tempfile.mkdtemp(prefix="cron-", dir=self._directory))
-        log = etc / "firings"
+        machine = Machine(self._stage, zone)
+        log = machine.home / "firings"
+        log.touch()
         crontab = [
-            f"{expression} root echo {number} $(cat {_CLOCK_FILE}) >>{log}; {command}"
+            f"{expression} root echo {number} $(cat {CLOCK_FILE}) >>{log}; {command}"
             for number, (expression, command) in enumerate(entries)
         ]
-        files = {
-            "crontab": ['MAILTO=""', *crontab],
-            "passwd": ["root:x:0:0::/:/bin/sh"],
-            "group": ["root:x:0:"],
-            "pam.d/cron": [f"{kind} required pam_permit.so" for kind in ("auth", "account", "session")],
-            log.name: [],
-        }
-        (etc / "pam.d").mkdir()
-        (etc / "cron.d").mkdir()
-        for name, lines in files.items():
-            (etc / name).write_text("".join(f"{line}\n" for line in lines))
-            (etc / name).chmod(0o644)
-        shutil.copy(f"/usr/share/zoneinfo/{zone}", etc / "localtime")
-        shutil.copy("/etc/ld.so.cache", etc)
-        # Cron wakes one second after each minute, and runs nothing in the minute in which it starts.
-        clock = {"START": first // 60 * 60 - 59, "END": last + 1, "FILE": _CLOCK_FILE, "MIN_SLEEP": 0 if pauses else 60}
-        variables = [f"LD_PRELOAD={self._step_clock}", *(f"STEP_CLOCK_{key}={value}" for key, value in clock.items())]
-        boot = ["unshare", "--mount", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", _BOOT, "sh", etc]
-        status, _, error = processes.run([*boot, *variables, "TZ=:/etc/localtime", self._program, "-f", "-L", "0"], 600)
-        assert status == 0, error
+        machine.write("crontab", ['MAILTO=""', *crontab])
+        machine.run_cron(self._step_clock, first, last, pauses)
         firings = [[] for _ in entries]
         for number, second in map(str.split, log.read_text().splitlines()):
             firings[int(number)].append(int(second))

@@ -209,21 +209,23 @@ def go_schedulers():
 
 
 def install_cron():
-    """Unpacks Debian's cron in `.build/cron`. An installation would start a service that runs the crontabs of the host."""
+    """Unpacks Debian's cron and crontab in `.build/cron`. An installation would start a service that runs the host's crontabs."""
     folder = BUILD / "cron"
-    if folder.exists() or not shutil.which("apt-get"):
+    if (folder / "crontab").exists() or not shutil.which("apt-get"):
         return
     if os.geteuid() == 0:
         subprocess.run(["apt-get", "update", "-qq"], check=False)
     with tempfile.TemporaryDirectory(dir=BUILD) as work:
         subprocess.run(["sh", "-ec", _UNPACK, "sh", "cron"], cwd=work, check=True)
-        os.rename(f"{work}/usr/sbin", folder)
+        folder.mkdir(exist_ok=True)
+        os.rename(f"{work}/usr/sbin/cron", folder / "cron")
+        os.rename(f"{work}/usr/bin/crontab", folder / "crontab")
 
 
 def cron_program():
-    """Returns the path of Debian's cron. It downloads nothing."""
+    """Returns the path of Debian's cron, which has `crontab` beside it. It downloads nothing."""
     path = BUILD / "cron/cron"
-    assert path.exists(), "cron is missing: run Tests/EndToEnd/install --nightly"
+    assert path.with_name("crontab").exists(), "cron is missing: run Tests/EndToEnd/install --nightly"
     return path
 
 

@@ -1,5 +1,6 @@
 """Rule 31: a scheduled run belongs to an occurrence."""
 
+import calendar
 import datetime
 import re
 import time
@@ -297,6 +298,19 @@ def test_rule31_next_run_makes_a_run_scheduled(lab, seconds, period):
     check_runs(job(lab, driver, next_run_at_ms=int(1000 * (time.time() + seconds))))
     assert stated_next_runs(proxy)[0] == pytest.approx(1000 * max(seconds, 0), abs=15_000)
     assert lab.line.value(None, "job", "list", lab.name)[0]["period_ms"] == pytest.approx(1000 * period, abs=15_000)
+
+
+@pytest.mark.short
+@takes_next_run
+def test_rule31_impossible_next_run_is_logged_and_the_work_runs(lab: Lab) -> None:
+    driver, proxy = lab.start_behind_proxy()
+    for year in (2001, 2150):
+        next_run = calendar.timegm((year, 6, 15, 0, 0, 0))
+        check_runs(job(lab, driver, once_for=str(year), next_run_at_ms=1000 * next_run))
+        driver.wait_for_warning(f"{year}-06-1")
+    first = next(request.data for request in proxy.requests if request.is_command("acquire"))
+    wait_ms = int(re.search(rb'"wait": ?"(\d+)ms"', first)[1])
+    assert wait_ms == pytest.approx(86_400_000, abs=60_000), "the wait after a next run in the past"
 
 
 @takes_next_run

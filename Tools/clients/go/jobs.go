@@ -19,6 +19,8 @@ const (
 	maxPeriod = 366 * day
 	// maxTimeToNextRun keeps the instant of the next run from overflowing.
 	maxTimeToNextRun = 100 * maxPeriod
+	// maxPlausibleTimeToNextRun exceeds every schedule's gap. Even a job for 29 February runs at least every eight years.
+	maxPlausibleTimeToNextRun = 9 * maxPeriod
 )
 
 // A Period divides the calendar into occurrences. Use [Every], [Day], [Week] or [Month].
@@ -102,6 +104,7 @@ type Job struct {
 	OnceFor string
 	// NextRun is when the scheduler fires next, so that the cluster notices a missed run. It needs OnceFor. The time
 	// until then is the period of the job, from 1 minute to 366 days. The zero time means that there is no next run.
+	// A time in the past, or over nine years away, logs a warning. After a time in the past, the default wait is a day.
 	NextRun time.Time
 	// MaxAttempts limits the failed runs of the occurrence on all machines, up to 65,535. By default, there is no limit.
 	MaxAttempts int
@@ -140,7 +143,7 @@ type JobRun struct {
 func (c *Client) RunJob(ctx context.Context, name string, job Job, options JobOptions, work func(context.Context, Lease) error) (JobResult, error) {
 	now := time.Now()
 	spec, err := newClaimSpec(Options{
-		TTL: options.TTL, Wait: cmp.Or(options.Wait, job.period(now), day), Value: options.Value, LockDelay: options.LockDelay,
+		TTL: options.TTL, Wait: cmp.Or(options.Wait, job.defaultWait(now)), Value: options.Value, LockDelay: options.LockDelay,
 		Grace: options.Grace, ProgressTimeout: options.ProgressTimeout, OnLoss: options.OnLoss,
 	}, name)
 	if err != nil {
@@ -150,6 +153,7 @@ func (c *Client) RunJob(ctx context.Context, name string, job Job, options JobOp
 		return JobResult{}, err
 	}
 	if !job.NextRun.IsZero() {
+		c.warnOfImplausibleNextRun(name, job.NextRun, now)
 		nextRunAt := c.now() + min(max(job.NextRun.Sub(now), 0), maxTimeToNextRun)
 		spec.nextRunAt = &nextRunAt
 	}
@@ -163,6 +167,20 @@ func (c *Client) RunJob(ctx context.Context, name string, job Job, options JobOp
 		result.SkippedBy, err = err.(*Error).doneBy, nil
 	}
 	return result, err
+}
+
+func (c *Client) warnOfImplausibleNextRun(name string, nextRun, now time.Time) {
+	var problem string
+	switch left := nextRun.Sub(now); {
+	case left <= 0:
+		problem = "is in the past, so false alerts can follow"
+	case left > maxPlausibleTimeToNextRun:
+		problem = "is over nine years away, so a missed run would go unnoticed"
+	default:
+		return
+	}
+	c.log.warn("the next run of a job "+problem+"; check the unit and the time zone of Job.NextRun",
+		"name", name, "next_run", nextRun.Format(time.RFC3339))
 }
 
 // awaitSuccess waits for the release that records the success of a job.
@@ -190,6 +208,15 @@ func (j Job) period(now time.Time) time.Duration {
 		return j.OncePer.length()
 	}
 	return min(max(j.NextRun.Sub(now), minPeriod), maxPeriod)
+}
+
+// defaultWait returns how long a call that starts at now waits for the lease, unless it has the option Wait.
+func (j Job) defaultWait(now time.Time) time.Duration {
+	if isNextRunPast := !j.NextRun.IsZero() && !j.NextRun.After(now); isNextRunPast {
+		// With a wait of the shortest period, a standby would give up before it could retry a failure.
+		return day
+	}
+	return cmp.Or(j.period(now), day)
 }
 
 func (j Job) toJSON(now time.Time) (jobJSON, error) {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import os
 import socket
 from typing import Any, Callable, Mapping, Sequence
@@ -223,8 +224,12 @@ class BaseClient:
         return Campaign(self._session(), self._complete(lease_options(name, ttl, FOREVER, work, value, 1, lock_delay)))
 
     def _job_call(self, name: str, ttl: float, wait: float | None, job: JobOptions, work: WorkOptions) -> JobCall:
-        options = lease_options(name, ttl, (job.period or DAY) if wait is None else wait, work)
-        return JobCall(self._session(), self._complete(options._replace(job=job)), job.occurrence)
+        options = lease_options(name, ttl, (job.default_wait or DAY) if wait is None else wait, work)
+        session = self._session()
+        if job.next_run_warning:
+            advice = "check the unit and the time zone of next_run"
+            session.runtime.log.add(logging.WARNING, f"the next run of {name}, {job.next_run_warning}; {advice}")
+        return JobCall(session, self._complete(options._replace(job=job)), job.occurrence)
 
     def _group_run(self, name: str, count: int, ttl: float, work: WorkOptions) -> GroupRun:
         options = self._complete(lease_options(name, ttl, FOREVER, work))

@@ -129,7 +129,8 @@ class Client(BaseClient):
             that of the latest firing, so a late retry does not make the next run skip. A period above an hour needs it.
         once_for: Names the occurrence instead, such as "2026-Q4". Never use a name again for a later run.
         next_run: With `once_for`, when your scheduler fires next, so that the cluster notices a missed run. The time
-            until then is the job's period, from 1 minute to 366 days. A naive `datetime` is in local time.
+            until then is the job's period, from 1 minute to 366 days. A naive `datetime` is in local time. A time in
+            the past, or over nine years away, logs a warning. After a time in the past, the default wait is a day.
         zone: The time zone of your scheduler, such as "Europe/Berlin". `at` needs it. Without `at`, the default is UTC.
         max_attempts: After this many failed runs of the occurrence, the error is `attempts_exhausted`.
         force: Runs the function even after a success, and makes no other process skip its run.

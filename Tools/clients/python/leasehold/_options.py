@@ -36,6 +36,8 @@ _MIN_PERIOD = 60
 _MAX_PERIOD = 366 * DAY
 #: A node refuses a duration that overflows its nanoseconds.
 _MAX_TIME_TO_NEXT_RUN = 100 * _MAX_PERIOD
+#: No schedule has a longer gap. Even a job for 29 February runs at least every eight years.
+_MAX_PLAUSIBLE_TIME_TO_NEXT_RUN = 9 * _MAX_PERIOD
 #: For how many seconds work may go on after a loss before the default policy logs a warning.
 _WARNING_DELAY = 10.0
 #: Zones without daylight saving time that look like the name of a region, and what was probably meant.
@@ -120,14 +122,24 @@ def job_options(
         if next_run is not None:
             raise ValueError("next_run cannot be combined with once_per; name the occurrence with once_for")
         period = period_seconds(once_per)
-        return JobOptions(_derive_occurrence(period, at, zone), period, attempts, bool(force))
+        return JobOptions(_derive_occurrence(period, at, zone), period, attempts, bool(force), default_wait=period)
     if zone is not None or at is not None:
         raise ValueError("zone and at cannot be combined with once_for")
     job = JobOptions(check_text(once_for, "once_for"), None, attempts, bool(force))
-    if next_run is None:
-        return job
+    return job if next_run is None else _with_next_run(job, next_run)
+
+
+def _with_next_run(job: JobOptions, next_run: datetime.datetime) -> JobOptions:
     seconds = min(_seconds_until(next_run), _MAX_TIME_TO_NEXT_RUN)
-    return job._replace(period=min(max(seconds, _MIN_PERIOD), _MAX_PERIOD), next_run_at=_system.now() + seconds)
+    period = min(max(seconds, _MIN_PERIOD), _MAX_PERIOD)
+    job = job._replace(period=period, next_run_at=_system.now() + seconds)
+    if seconds <= 0:
+        # With a wait of the shortest period, a standby would give up before it could retry a failure.
+        return job._replace(next_run_warning=f"{next_run.isoformat()}, is in the past, so false alerts can follow")
+    if seconds > _MAX_PLAUSIBLE_TIME_TO_NEXT_RUN:
+        warning = f"{next_run.isoformat()}, is over nine years away, so a missed run would go unnoticed"
+        job = job._replace(next_run_warning=warning)
+    return job._replace(default_wait=period)
 
 
 def _seconds_until(next_run: datetime.datetime) -> float:

@@ -160,6 +160,21 @@ def test_period_is_the_time_until_the_next_run_within_its_limits(seconds: float,
     assert (job.period, job.next_run_at) == (period, 1000 + seconds)
 
 
+@pytest.mark.parametrize(
+    "days, default_wait, words",
+    [(-1, None, "in the past"), (0, None, "in the past"), (1, 86400, None), (2922, 366 * 86400, None)]
+    + [(36_500, 366 * 86400, "over nine years away")],
+)
+def test_impossible_next_run_has_a_warning(days: int, default_wait: int | None, words: str | None) -> None:
+    next_run = NOW + datetime.timedelta(days=days)
+    job = job_before(next_run)
+    assert job.default_wait == default_wait
+    if words is None:
+        assert job.next_run_warning is None
+    else:
+        assert f"{next_run.isoformat()}, is {words}" in str(job.next_run_warning)
+
+
 def test_job_without_a_next_run_has_no_period() -> None:
     assert job_before(None) == JobOptions("x")
 

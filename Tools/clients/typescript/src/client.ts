@@ -5,7 +5,7 @@ import { SystemClock } from "./clock.js";
 import { Identity } from "./credentials.js";
 import { createEndpoints } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
-import { resolveSchedule, runJob } from "./job.js";
+import { resolveSchedule, runJob, warnOfImplausibleNextRun } from "./job.js";
 import { lead } from "./lead.js";
 import { logWarning } from "./log.js";
 import { observe } from "./observe.js";
@@ -203,7 +203,9 @@ export class ClusterClient {
   async runJob<T>(name: string, options: JobOptions, work: (lease: Lease) => T): Promise<JobResult<Awaited<T>>> {
     checkWork(work);
     checkOptions(options, [...JOB_KEYS, ...WORK_KEYS]);
-    const { job, waitMs, nextRunAt } = resolveSchedule(options, Date.now(), this.#session.clock.now());
+    const unixMs = Date.now();
+    const { job, waitMs, nextRunAt } = resolveSchedule(options, unixMs, this.#session.clock.now());
+    if (options.nextRun) warnOfImplausibleNextRun(this.#session, checkName(name), options.nextRun, unixMs);
     return this.#call(options, (signal) =>
       runJob(this.#session, checkName(name), { ...holdOptions({ ...options, waitMs }), job, nextRunAt }, signal, work),
     );

@@ -15,6 +15,8 @@ const MIN_PERIOD_MS = 60_000;
 const MAX_PERIOD_MS = 366 * DAY_MS;
 /** A node refuses a duration that overflows its nanoseconds. */
 const MAX_TIME_TO_NEXT_RUN_MS = 100 * MAX_PERIOD_MS;
+/** No schedule has a longer gap. Even a job for 29 February runs at least every eight years. */
+const MAX_PLAUSIBLE_TIME_TO_NEXT_RUN_MS = 9 * MAX_PERIOD_MS;
 
 /** Checks the schedule of a job, and fixes its occurrence. `now` is the instant of `unixMs` on the client's clock. */
 export function resolveSchedule(
@@ -42,7 +44,9 @@ export function resolveSchedule(
     nextRunAt = now + untilNextRunMs;
   }
   const period = periodMs ? formatDuration(periodMs) : undefined;
-  const waitMs = options.waitMs ?? periodMs ?? DAY_MS;
+  // With a wait of the shortest period, a standby would give up before it could retry a failure.
+  const isNextRunPast = untilNextRunMs !== undefined && untilNextRunMs <= 0;
+  const waitMs = options.waitMs ?? (isNextRunPast ? DAY_MS : (periodMs ?? DAY_MS));
   return { job: { occurrence, period, max_attempts: maxAttempts, force }, waitMs, nextRunAt };
 }
 
@@ -53,6 +57,19 @@ function timeUntilNextRun({ nextRun, oncePer }: JobOptions, unixMs: number): num
   // `instanceof` would refuse a date from another realm, such as the sandbox of a test runner.
   if (!types.isDate(nextRun) || Number.isNaN(nextRun.getTime())) throw new TypeError("nextRun must be a valid Date");
   return Math.min(nextRun.getTime() - unixMs, MAX_TIME_TO_NEXT_RUN_MS);
+}
+
+/** Warns of a next run that is probably a mistake. `resolveSchedule` must have accepted the date. */
+export function warnOfImplausibleNextRun(session: Session, name: string, nextRun: Date, unixMs: number): void {
+  const leftMs = nextRun.getTime() - unixMs;
+  if (leftMs > 0 && leftMs <= MAX_PLAUSIBLE_TIME_TO_NEXT_RUN_MS) return;
+  const problem =
+    leftMs <= 0
+      ? "is in the past, so false alerts can follow"
+      : "is over nine years away, so a missed run would go unnoticed";
+  const advice = "check the unit and the time zone of nextRun";
+  const text = `the next run of ${name}, ${nextRun.toISOString()}, ${problem}; ${advice}`;
+  session.warn("implausible_next_run", name, text, undefined);
 }
 
 /** Runs the work unless its occurrence has succeeded. Work that was asked to stop is no success (rule 31). */

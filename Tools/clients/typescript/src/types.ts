@@ -39,7 +39,13 @@ export interface Warning {
    * overdue work, whose lease is still renewed, and then repeats at growing intervals. At `close`, it reports each
    * lease from `acquire` that was not released.
    */
-  readonly kind: "lost" | "work_failed" | "work_still_running" | "request_failed" | "success_not_recorded";
+  readonly kind:
+    | "lost"
+    | "work_failed"
+    | "work_still_running"
+    | "request_failed"
+    | "success_not_recorded"
+    | "implausible_next_run";
   /** The name of the lease or group, or the prefix of a watch. Empty for a warning about credentials or certificates. */
   readonly leaseName: string;
   /** A complete description for people. */
@@ -142,7 +148,8 @@ export interface JobOptions extends WorkOptions {
   onceFor?: string | undefined;
   /**
    * With `onceFor`, when your scheduler fires next, so that the cluster notices a missed run. The time until then is
-   * the job's period, from 1 minute to 366 days. Null means that there is no next run.
+   * the job's period, from 1 minute to 366 days. Null means that there is no next run. A time in the past, or over
+   * nine years away, causes a warning. After a time in the past, the default wait is a day.
    */
   nextRun?: Date | null | undefined;
   /** After this many failed runs of the occurrence, calls fail with `attempts_exhausted`. Default: no limit. */

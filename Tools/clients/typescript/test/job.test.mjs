@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { resolveSchedule, runJob } from "../dist/job.js";
+import { resolveSchedule, runJob, warnOfImplausibleNextRun } from "../dist/job.js";
 import { lengthOf, occurrenceAt } from "../dist/occurrence.js";
 import { fakeSession, grant, healthy, never, observe, options, refusal } from "./fakes.mjs";
 
@@ -118,21 +118,35 @@ test("an early start and all retries share an occurrence, and the next firing ha
 });
 
 test("the next run gives the period and the default wait", () => {
-  for (const [untilMs, periodMs] of [
+  for (const [untilMs, periodMs, defaultWaitMs = periodMs] of [
     [2 * HOUR, 2 * HOUR],
     [20_000, MINUTE],
-    [0, MINUTE],
-    [-5000, MINUTE],
+    [0, MINUTE, DAY],
+    [-5000, MINUTE, DAY],
     [1000 * DAY, 366 * DAY],
   ]) {
     const { job, waitMs, nextRunAt } = resolveSchedule({ onceFor: "x", nextRun: new Date(DAY + untilMs) }, DAY, 7);
-    assert.deepEqual([job.period, waitMs, nextRunAt], [`${periodMs}ms`, periodMs, 7 + untilMs]);
+    assert.deepEqual([job.period, waitMs, nextRunAt], [`${periodMs}ms`, defaultWaitMs, 7 + untilMs]);
   }
   assert.equal(resolveSchedule({ onceFor: "x", nextRun: new Date(8.64e15) }, 0, 0).nextRunAt, 36_600 * DAY);
   for (const nextRun of [undefined, null]) {
     const { job, waitMs, nextRunAt } = resolveSchedule({ onceFor: "x", nextRun }, DAY, 7);
     assert.deepEqual([job.period, waitMs, nextRunAt], [undefined, DAY, undefined]);
   }
+});
+
+test("an impossible next run causes a warning with its value", async () => {
+  const { session, warnings } = fakeSession();
+  for (const days of [-1, 0, 1, 2922, 36_500]) warnOfImplausibleNextRun(session, "a", new Date(days * DAY), 0);
+  await session.flushWarnings();
+  assert.deepEqual(
+    warnings.map(({ kind, message }) => [kind, message.split(", so ")[0]]),
+    [
+      ["implausible_next_run", "the next run of a, 1969-12-31T00:00:00.000Z, is in the past"],
+      ["implausible_next_run", "the next run of a, 1970-01-01T00:00:00.000Z, is in the past"],
+      ["implausible_next_run", "the next run of a, 2069-12-07T00:00:00.000Z, is over nine years away"],
+    ],
+  );
 });
 
 test("the next run must be a valid date, and needs onceFor", () => {

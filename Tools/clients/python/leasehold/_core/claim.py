@@ -45,6 +45,10 @@ class JobOptions(NamedTuple):
     is_forced: bool = False
     #: When the next run is due, on the clock of the core.
     next_run_at: float | None = None
+    #: In seconds. None if the call waits as long as for a job without a period.
+    default_wait: float | None = None
+    #: Why the next run is probably a mistake, as the end of a sentence about it.
+    next_run_warning: str | None = None
 
 
 class Caller(NamedTuple):

@@ -14,6 +14,6 @@ const size_t leasehold_page_size = sizeof page;
 // Tools/scripts/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "script-src 'sha256-MSiJMr2JaOJqBGQYzjh8Y+mtG9WkFt5RYXxSKQ1HOk0='; "
-    "style-src 'sha256-GHXKX4mKwrvRw/v+6w2VCEsi7vY8H7bQ3zDLpzhNy7I='; "
+    "script-src 'sha256-z7X6HvpYvEM18tFk1ESLx5/rB12/zdVTXFie9H14ivE='; "
+    "style-src 'sha256-3YFwZa4BmY+ikDtuU5PakofNmRtuwWozCBfOm9yD+K8='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

@@ -3,11 +3,12 @@
 import re
 import subprocess
 import time
+from typing import Any
 
 import pytest
 
 from harness.access import new_credential, set_rules
-from harness.cluster import Cluster
+from harness.cluster import Cluster, Node
 from harness.gateway import API, Caller, SecureCluster, followers, reachable, start_http
 from harness.ports import free_base
 from harness.processes import next_level_program
@@ -154,6 +155,20 @@ def test_scheduled_jobs_are_listed_with_failures_first(node, page):
         shows(page, "#job-rows tr:first-child", words)
     page.locator("#job-rows button", has_text="cron/backup").click()
     shows(page, "#detail-body", "<b>host</b>")
+
+
+def test_jobs_that_need_attention_come_first_and_are_all_in_view(node: Node, page: Any) -> None:
+    page.set_viewport_size({"width": 1440, "height": 900})
+    caller = Caller(node.http_address)
+    for number in range(14):
+        run = {"name": f"jobs/billing/report-{number}", "occurrence": "2027-01-09T03:00+01:00", "period": "1d"}
+        claim = caller.post("acquire", ttl="1m", holder="worker-1.prod.example.com:41234", **run)["claim"]
+        caller.post("release", name=run["name"], claim=claim, succeeded=number % 2 == 0)
+    shows(page, "#job-count", "14 · 7 failing")
+    last = page.locator("#job-rows tr:nth-child(7)")
+    row, panel = last.bounding_box(), page.locator("#job-list").bounding_box()
+    assert "failing" in last.inner_text() and row["y"] + row["height"] <= panel["y"] + panel["height"]
+    assert page.evaluate("document.body.scrollHeight <= innerHeight"), "the leases have left the window"
 
 
 def test_job_shows_its_next_run(node, page):

@@ -75,7 +75,7 @@ final class JobRepairTests: XCTestCase {
         XCTAssertEqual(jobs.map(\.unrepaired), [["5", "4"]])
         run(JobRequest("4"))
         XCTAssertEqual(jobs.map(\.unrepaired), [["5"]])
-        XCTAssertEqual(log.machine.failingJobCount, 1)
+        XCTAssertEqual(log.machine.jobCounts.all.failing, 1)
     }
 
     func testOccurrenceALaterScheduledRunOrAForcedRunRepairsAJob() {
@@ -84,7 +84,7 @@ final class JobRepairTests: XCTestCase {
             run(scheduled("5"), succeeds: false)
             run(repair)
             XCTAssertEqual(jobs.map(\.isFailing), [false], "\(repair)")
-            XCTAssertEqual(log.machine.failingJobCount, 0)
+            XCTAssertEqual(log.machine.jobCounts.all.failing, 0)
         }
     }
 
@@ -125,10 +125,10 @@ final class JobRepairTests: XCTestCase {
     func testGaugeSparesOnlyTheFirstRetry() throws {
         run(scheduled("5"), succeeds: false)
         let retry = try XCTUnwrap(start(scheduled("5")))
-        XCTAssertEqual(log.machine.failingJobCount, 0)
+        XCTAssertEqual(log.machine.jobCounts.all.failing, 0)
         log.apply(.release(retry))
         start(scheduled("5"))
-        XCTAssertEqual(log.machine.failingJobCount, 1)
+        XCTAssertEqual(log.machine.jobCounts.all.failing, 1)
     }
 
     func testLongCatchUpForgetsOnlyItsOldestRunsAndKeepsTheWeight() throws {

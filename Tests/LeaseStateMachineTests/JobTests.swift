@@ -104,7 +104,7 @@ final class JobTests: XCTestCase {
         for name in ["hourly", "named"] { run(name, period: .zero) }
         log.pulse(after: .seconds(365 * 86_400))
         XCTAssertEqual(jobs.map(\.isOverdue), [true, false])
-        XCTAssertEqual(log.machine.overdueJobCount, 1)
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, 1)
         for name in ["b", "c"] { run(name, period: .zero) }
         XCTAssertEqual(jobs.map(\.name), ["b", "named"])
         log.pulse(after: .seconds(86_400))
@@ -142,18 +142,18 @@ final class JobTests: XCTestCase {
     func testJobIsOverdueAfterAPeriodAndAQuarterUntilItSucceedsOrIsForgotten() {
         for name in ["a", "b"] { run(name, period: .seconds(28 * 86_400)) }
         log.pulse(after: .seconds(35 * 86_400) - Nanoseconds(1))
-        XCTAssertEqual(log.machine.overdueJobCount, 0)
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, 0)
         log.pulse(after: Nanoseconds(1))
         occurrence = "2"
         fail("a")
-        XCTAssertEqual(log.machine.overdueJobCount, 2)
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, 2)
         XCTAssertEqual(jobs.map(\.isOverdue), [true, true])
         XCTAssertEqual(jobs.map(\.lastSuccess?.tenure.holder), ["h1", "h3"])
         run("a", isForced: true)
-        XCTAssertEqual(log.machine.overdueJobCount, 1)
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, 1)
         let outcomes = [apply(.forgetJob(name: "b")), apply(.forgetJob(name: "b"))]
         XCTAssertEqual(outcomes, [.jobForgotten(wasKnown: true), .jobForgotten(wasKnown: false)])
-        XCTAssertEqual(log.machine.overdueJobCount, 0)
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, 0)
         XCTAssertEqual(jobs.map(\.name), ["a"])
         XCTAssertEqual(log.violations, [])
     }

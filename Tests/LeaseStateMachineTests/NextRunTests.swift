@@ -44,8 +44,8 @@ final class NextRunTests: XCTestCase {
         let before = jobs
         try log.reload()
         XCTAssertEqual(jobs, before, line: line)
-        XCTAssertEqual(log.machine.missedJobCount, jobs.count(where: \.isMissed), line: line)
-        XCTAssertEqual(log.machine.overdueJobCount, jobs.count(where: \.isOverdue), line: line)
+        XCTAssertEqual(log.machine.jobCounts.all.missed, jobs.count(where: \.isMissed), line: line)
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, jobs.count(where: \.isOverdue), line: line)
         let job = try XCTUnwrap(jobs.first, line: line)
         return [("missed", job.isMissed), ("overdue", job.isOverdue), ("failing", job.isFailing)].filter(\.1).map(\.0)
     }
@@ -92,6 +92,64 @@ final class NextRunTests: XCTestCase {
         start(JobRequest("0"), wait: .upTo(.seconds(10)))
         XCTAssertEqual(try states(at: 1_002), [])
         XCTAssertEqual(try states(at: 1_012), ["missed"])
+    }
+
+    func testRunThatHasAskedButNeverStartedIsMissedUnlessItsJobIsFrequent() throws {
+        for (minutes, expected) in [(15, []), (16, ["missed"])] as [(Int64, [String])] {
+            log = TestLog(level: 3)
+            start(nil)
+            start(JobRequest("1", period: .seconds(60 * minutes)), nextIn: 60 * minutes, wait: .upTo(.seconds(10)))
+            XCTAssertEqual(try states(at: 9), [])
+            XCTAssertEqual(try states(at: 11), expected)
+        }
+    }
+
+    func testAnyResultOfTheLatestOccurrenceEndsItsMiss() throws {
+        let repairs: [(JobRequest, succeeds: Bool, [String])] = [
+            (scheduled("2"), true, []), (JobRequest("2"), true, []), (scheduled("2", isForced: true), true, []),
+            (scheduled("2"), false, ["failing"]), (scheduled("2", isForced: true), false, ["failing"]),
+            (JobRequest("0"), true, ["missed"]),
+        ]
+        for (request, succeeds, expected) in repairs {
+            log = TestLog(level: 3)
+            // A job without a period is not exempt.
+            run(JobRequest("1"))
+            let lock = try XCTUnwrap(start(nil))
+            XCTAssertNil(start(scheduled("2"), nextIn: Self.day))
+            log.apply(.release(lock))
+            XCTAssertEqual(try states(at: 1), ["missed"])
+            run(request, succeeds: succeeds)
+            XCTAssertEqual(try states(at: 2), expected, "\(request)")
+        }
+    }
+
+    func testWallClockReportsARunThatWasDueInAnOutageAndHidesNone() throws {
+        log.wallOffset = .seconds(Self.day)
+        run(scheduled("1"), nextIn: 3_600)
+        log.wallOffset = .seconds(Self.day + 4_489)
+        XCTAssertEqual(try states(at: 10), [])
+        XCTAssertEqual(try states(at: 11), ["missed"])
+        log.wallOffset = .zero
+        XCTAssertEqual(try states(at: 4_499), [])
+        XCTAssertEqual(try states(at: 4_500), ["missed"])
+    }
+
+    func testOneCauseCountsForOneAlertAndAPauseOnlyForAHungRun() throws {
+        func alerting() -> [Int] {
+            let counts = log.machine.jobCounts.alerting
+            return [counts.missed, counts.overdue, counts.failing]
+        }
+        let minute = JobRequest("1", period: .seconds(60))
+        log.apply(.complete(try XCTUnwrap(start(minute, nextIn: 60, name: "job/missed"))))
+        log.apply(.complete(try XCTUnwrap(start(minute, name: "job/overdue"))))
+        log.apply(.release(try XCTUnwrap(start(minute, name: "job/failing"))))
+        start(minute, name: "job/hung")
+        _ = try states(at: 1_000)
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, 4)
+        XCTAssertEqual(alerting(), [1, 2, 1])
+        log.apply(.pause(PauseRequest(prefix: "job/", duration: nil, by: "ana", note: "")))
+        XCTAssertEqual(alerting(), [0, 1, 0])
+        XCTAssertEqual(log.machine.jobCounts.all.overdue, 4)
     }
 
     func testRefusedFirstRequestCreatesNoJob() {

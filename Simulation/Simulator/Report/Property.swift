@@ -133,7 +133,7 @@ extension Property {
         case equalSnapshots = 64
         case durableReplies, exclusionOverHTTP, tokensAfterRestore, tokensAfterReinstall, linearizabilitySearch
         case credentialConnections, credentialCommands, recordWriters, progressAfterRestore
-        case missedJobs, overdueJobs, failingJobs
+        case missedJobs, lostRuns, overdueJobs, failingJobs
     }
 
     /// The numbers of parts follow those of all properties.

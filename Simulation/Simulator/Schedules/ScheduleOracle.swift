@@ -57,6 +57,7 @@ final class ScheduleOracle {
             if expected { findings.countEvaluation(of: part) }
             if shown != expected { return shown ? "is \(state) without a cause" : "is not \(state), but should be" }
         }
+        if view.isMissed, hasLostLatestRun == true { findings.countEvaluation(of: .lostRuns) }
         guard let due = nextRun, let latest = due.latest else { return nil }
         guard let shown = view.nextRun.map({ Int($0.dueAt.rawValue / 1_000_000_000) - Self.startOfNodeClocks }) else {
             return "shows no next run"
@@ -86,24 +87,51 @@ final class ScheduleOracle {
 
     // MARK: Missed
 
-    /// When the scheduler that has asked last fires again. `latest` is nil if a request may have come after that time.
-    private var nextRun: (earliest: Int, latest: Int?, since: Int)? {
+    /// The runs that may have asked last. A run that waits may repeat its request.
+    private var latestRequests: [SimulatedRun] {
         let asking = runs.filter(\.kind.hasSchedule)
-        guard let last = asking.last(where: \.wasAnswered) else { return nil }
-        // A run that waits may repeat its request.
-        let candidates = asking.filter { ($0.answeredAt ?? .max) >= last.askedAt - 1 }
+        guard let last = asking.last(where: \.wasAnswered) else { return [] }
+        return asking.filter { ($0.answeredAt ?? .max) >= last.askedAt - 1 }
+    }
+
+    /// When the scheduler that has asked last fires again. `latest` is nil if a request may have come after that time.
+    private var nextRun: (earliest: Int, latest: Int?)? {
+        let candidates = latestRequests
+        guard !candidates.isEmpty else { return nil }
         let times = candidates.map { crontab.firings[$0.firing + 1] - start - $0.machine.clockError }
         let isAnyLate = zip(candidates, times).contains { ($0.answeredAt ?? .max) >= $1 - Self.slack }
-        return (times.min() ?? 0, isAnyLate ? nil : times.max(), candidates[0].askedAt)
+        return (times.min() ?? 0, isAnyLate ? nil : times.max())
     }
 
     private func isMissed(at now: Int) -> Bool? {
         let active = runs.filter { $0.endedAt == nil }
         guard active.isEmpty else { return active.allSatisfy { isDisturbed($0, at: now) } ? nil : false }
         guard let due = nextRun else { return nil }
-        return hasPassed(
-            earliest: due.earliest + Self.missedAfter, latest: due.latest.map { $0 + Self.missedAfter },
-            countedSince: due.since, at: now)
+        // An outage does not delay this, because the wall clocks of the nodes are right.
+        if let latest = due.latest, now > latest + Self.missedAfter + Self.slack { return true }
+        let isLost = hasLostLatestRun
+        return isLost == false && now >= due.earliest + Self.missedAfter - Self.slack ? nil : isLost
+    }
+
+    /// Whether no run has done the work of the time that was asked for last, although the job is not frequent.
+    private var hasLostLatestRun: Bool? {
+        let gaps = runs.filter(\.kind.hasSchedule).map(gap(after:))
+        if gaps.allSatisfy({ $0 <= Self.missedAfter }) { return false }
+        // A request that comes after its successor's time does not count, so any earlier one may be the latest.
+        let candidates = nextRun?.latest == nil ? runs.filter(\.kind.hasSchedule) : latestRequests
+        let results = candidates.map { hasResult(ofFiring: $0.firing) }
+        if results.allSatisfy({ $0 == true }) { return false }
+        return results.allSatisfy { $0 == false } && gaps.allSatisfy { $0 > Self.missedAfter } ? true : nil
+    }
+
+    /// Whether a run for a scheduled time has succeeded or failed.
+    private func hasResult(ofFiring firing: Int) -> Bool? {
+        let own = runs.filter { $0.firing == firing }
+        let granted = own.filter { $0.grantedAt != nil }
+        // Of forced runs, the cluster remembers only the last ones.
+        let lastToken = runs.map(\.token).max()
+        if granted.contains(where: { !$0.kind.isForced || $0.token == lastToken }) { return true }
+        return granted.isEmpty && !own.contains(where: \.isUncertain) ? false : nil
     }
 
     // MARK: Overdue and failing

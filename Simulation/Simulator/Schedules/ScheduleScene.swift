@@ -29,8 +29,8 @@ extension Plan {
 
 /// Runs jobs from crontabs on several machines, and lets a ``ScheduleOracle`` judge what `job list` shows (property 57).
 ///
-/// Schedulers stop for a while, machines have wrong clocks, and operators retry, force and backfill runs. Unless they are
-/// called Unix seconds, times are true seconds since the start.
+/// Schedulers stop for a while, machines have wrong clocks, and operators pause jobs, and retry, force and backfill runs.
+/// Unless they are called Unix seconds, times are true seconds since the start.
 final class ScheduleScene {
     private static let readInterval = 47
 
@@ -43,6 +43,7 @@ final class ScheduleScene {
     private var jobs: [ScheduleOracle] = []
     /// The runs that have yet to start, the next one last.
     private var plannedRuns: [SimulatedRun] = []
+    private var plannedPauses: [(name: String, times: Range<Int>)] = []
 
     private var duration: Int { world.plan.faultDuration / 1_000 }
 
@@ -74,6 +75,10 @@ final class ScheduleScene {
                 begin(plannedRuns.removeLast())
             }
             advance(to: time)
+            for pause in plannedPauses where pause.times.lowerBound <= time {
+                machines[0].pause(pause.name, for: pause.times.count, world)
+            }
+            plannedPauses.removeAll { $0.times.lowerBound <= time }
             judgeJobs()
             guard world.violations.isEmpty else { return }
         }
@@ -109,6 +114,18 @@ final class ScheduleScene {
             let kind = SimulatedRun.Kind.byHand[random.integer(in: 0...SimulatedRun.Kind.byHand.count - 1)]
             let lag = kind.hasSchedule ? 0 : random.integer(in: 0...2)
             plan(kind, of: job, firing: next - 1 - lag, on: machines[0], at: time)
+        }
+        if random.chance(1, in: 2) { planMaintenance(of: job) }
+    }
+
+    /// Pauses a job. In most of these windows, its machines are rebooted, so its waiting runs vanish.
+    private func planMaintenance(of job: ScheduleOracle) {
+        let begin = random.integer(in: 0...duration)
+        let window = begin..<begin + random.integer(in: 300...1_800)
+        plannedPauses.append((job.name, window))
+        guard random.chance(2, in: 3) else { return }
+        for run in plannedRuns where run.job === job && window.contains(run.askedAt) {
+            run.givesUpAfter = random.integer(in: 1...60)
         }
     }
 

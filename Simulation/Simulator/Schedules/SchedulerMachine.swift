@@ -25,6 +25,8 @@ final class SimulatedRun {
     let askedAt: Int
     let workTime: Int
     let succeeds: Bool
+    /// After how many seconds the run gives up waiting, if that is before its default.
+    var givesUpAfter: Int?
 
     /// When the acquire ended, with or without an answer.
     var answeredAt: Int?
@@ -68,6 +70,7 @@ final class SchedulerMachine: CoreProcess {
     private(set) var jobs: [JobView]?
     private var runs: [(run: SimulatedRun, step: Step)] = []
     private var wantsJobs = false
+    private var pauses: [PauseRequest] = []
     private var read: (handle: RequestHandle, invokedAt: UInt64)?
 
     init(label: String, clockError: Int, _ world: World) {
@@ -86,6 +89,11 @@ final class SchedulerMachine: CoreProcess {
         world.scheduleTurn(self)
     }
 
+    func pause(_ name: String, for seconds: Int, _ world: World) {
+        pauses.append(PauseRequest(prefix: name, duration: .seconds(Int64(seconds)), by: label, note: ""))
+        world.scheduleTurn(self)
+    }
+
     func readJobs(_ world: World) {
         jobs = nil
         wantsJobs = true
@@ -93,6 +101,7 @@ final class SchedulerMachine: CoreProcess {
     }
 
     override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
+        for request in exchange(&pauses, with: []) { _ = try core.submit(.pause(request), now: now) }
         if exchange(&wantsJobs, with: false) {
             let handle = try core.listJobs(
                 prefix: "", after: "", limit: LeaseQuery.jobsPerPage, timeout: .seconds(1), now: now)
@@ -101,8 +110,9 @@ final class SchedulerMachine: CoreProcess {
         for (position, (run, step)) in runs.enumerated() {
             switch step {
             case .starting(let derived):
+                let wait = run.givesUpAfter.map { Nanoseconds.seconds(Int64($0)) } ?? derived.defaultWait
                 let acquire = Acquire(
-                    name: run.job.name, holder: label, ttl: .seconds(Int64(Self.ttl)), wait: .upTo(derived.defaultWait),
+                    name: run.job.name, holder: label, ttl: .seconds(Int64(Self.ttl)), wait: .upTo(wait),
                     job: derived.request)
                 // In an outage, some runs keep trying beyond the time of their successors.
                 let handle = try core.acquire(

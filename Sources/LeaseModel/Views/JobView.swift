@@ -75,9 +75,9 @@ extension JobRun? {
 
 /// The next run of a job, as the latest request has stated it.
 package struct NextRunView: Hashable, Sendable {
-    /// When the run is due by the wall clock of the node that led then. It is only for people.
+    /// When the run is due by the wall clock of the node that led then.
     package var dueAt: WallTime
-    /// Whether the run is long due, and no machine has asked for it.
+    /// Whether the job's latest run has not started: this one is long due, or the one before it has given up waiting.
     package var isMissed: Bool
 
     package init(dueAt: WallTime, isMissed: Bool) {

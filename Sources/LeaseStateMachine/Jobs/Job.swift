@@ -50,9 +50,6 @@ struct Job: Sendable {
     /// When the job is overdue while no run holds its lease.
     var overdueAt: LogTime { period == .zero ? .never : awaitedSince + Self.timeUntilOverdue(period: period) }
 
-    /// From this time on, the job is missed, unless a run holds its lease or waits for it.
-    var missedAt: LogTime { nextRun.map { $0.dueAt + NextRun.allowedDelay } ?? .never }
-
     /// From this time on, a new job may take the place of this one. Before, its last occurrence may still be started.
     var evictableAt: LogTime {
         let inactiveAt = lastRunAt + (period == .zero ? Limits.jobPeriod.upperBound : period / 4 * 5)

@@ -1,7 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// All scheduled jobs, with indexes by name, by the times at which they are overdue and missed, and in the order of eviction.
+/// All scheduled jobs, with indexes by name and in the order of eviction.
 ///
 /// A copy shares its memory with the original. The first change after a copy takes O(jobs) for the references.
 struct JobStore: Sendable {
@@ -11,12 +11,10 @@ struct JobStore: Sendable {
     private var byEviction = JobOrder { $0.evictionKey }
     /// An identity has no control characters, so the zero ends it.
     private var byOwnerAndEviction = JobOrder { $0.owner + [0] + $0.evictionKey }
-    private var byOverdueTime = TimeIndex<Job>()
-    private var byMissedTime = TimeIndex<Job>()
+    /// For each slot.
+    private var deadlines: [JobDeadlines] = []
     /// The number and weight of the jobs of each identity.
     private(set) var identityUsage: IdentityUsage
-    /// The number of jobs with an unrepaired failure.
-    private(set) var failingCount = 0
     /// The sum of the hashes of all jobs.
     private(set) var digest: UInt128 = 0
 
@@ -51,24 +49,12 @@ struct JobStore: Sendable {
         return first
     }
 
-    /// - Complexity: O(overdue jobs).
-    func overdueCount(at time: LogTime) -> Int {
-        var count = 0
-        byOverdueTime.visit(through: time.rawValue) { _ in
-            count += 1
-            return true
+    /// Calls the closure for the jobs that need attention unless a run holds their lease or waits for it.
+    /// - Complexity: O(jobs), but only the deadlines of the others are read.
+    func visit(needingAttentionAt logTime: LogTime, _ wallTime: WallTime, _ body: (Job, JobDeadlines) -> Void) {
+        for index in deadlines.indices where deadlines[index].needsAttention(at: logTime, wallTime) {
+            if let job = jobs[index] { body(job, deadlines[index]) }
         }
-        return count
-    }
-
-    /// Counts the jobs that have reached ``Job/missedAt``, and meet a condition.
-    func count(missedAt time: LogTime, where isIncluded: (Job) -> Bool) -> Int {
-        var count = 0
-        byMissedTime.visit(through: time.rawValue) { slot in
-            if let job = jobs[slot.index], isIncluded(job) { count += 1 }
-            return true
-        }
-        return count
     }
 
     // MARK: Changes
@@ -79,17 +65,15 @@ struct JobStore: Sendable {
         if freeSlots.isEmpty {
             freeSlots.append(JobSlot(UInt32(jobs.count)))
             jobs.append(nil)
+            deadlines.append(.none)
         }
         let slot = freeSlots.removeLast()
         jobs[slot.index] = job
         byName.insert(job, at: slot, in: jobs)
         byEviction.insert(job, at: slot, in: jobs)
         byOwnerAndEviction.insert(job, at: slot, in: jobs)
-        // These indexes are only counted, so the order of equal times does not matter.
-        byOverdueTime.insert(slot, key: job.overdueAt.rawValue, tie: 0)
-        byMissedTime.insert(slot, key: job.missedAt.rawValue, tie: 0)
+        deadlines[slot.index] = JobDeadlines(job)
         unsafe identityUsage.add(count: 1, bytes: job.weight, for: job.owner.span.bytes)
-        if !job.unrepaired.isEmpty { failingCount += 1 }
         digest &+= job.digest
     }
 
@@ -100,17 +84,15 @@ struct JobStore: Sendable {
         byName.remove(job, at: slot)
         byEviction.remove(job, at: slot)
         byOwnerAndEviction.remove(job, at: slot)
-        byOverdueTime.remove(slot)
-        byMissedTime.remove(slot)
+        deadlines[slot.index] = .none
         unsafe identityUsage.add(count: -1, bytes: -job.weight, for: job.owner.span.bytes)
-        if !job.unrepaired.isEmpty { failingCount -= 1 }
         digest &-= job.digest
         return true
     }
 
     /// Returns a description of each violated invariant.
     func violations() -> [String] {
-        var violations = byOverdueTime.violations() + byMissedTime.violations()
+        var violations: [String] = []
         var (sum, stored): (UInt128, Int) = (0, 0)
         for case (let index, let job?) in jobs.enumerated() {
             let slot = JobSlot(UInt32(index))
@@ -118,17 +100,12 @@ struct JobStore: Sendable {
             let isIndexed = [byName, byEviction, byOwnerAndEviction].allSatisfy { order in
                 unsafe order.slot(withKey: order.key(job).span.bytes, in: jobs) == slot
             }
-            let times = [byOverdueTime, byMissedTime].map { $0.entry(of: slot)?.key }
-            if !isIndexed || times != [job.overdueAt.rawValue, job.missedAt.rawValue] {
-                violations.append("the job in slot \(slot) is missing in an index")
-            }
+            if !isIndexed { violations.append("the job in slot \(slot) is missing in an index") }
         }
-        let counts = [
-            byName.count, byEviction.count, byOwnerAndEviction.count, byOverdueTime.count, byMissedTime.count,
-        ]
+        let counts = [byName.count, byEviction.count, byOwnerAndEviction.count]
         if counts.contains(where: { $0 != stored }) { violations.append("\(stored) jobs have \(counts) index entries") }
-        if failingCount != jobs.count(where: { $0?.unrepaired.isEmpty == false }) {
-            violations.append("the number of failing jobs is wrong")
+        if deadlines != jobs.map({ $0.map(JobDeadlines.init) ?? .none }) {
+            violations.append("the deadlines of the jobs are wrong")
         }
         if sum != digest { violations.append("the digest of the jobs is wrong") }
         return violations

@@ -8,47 +8,17 @@ extension StateMachine {
         jobStore.job(named: name)?.lastSuccess?.tenure
     }
 
-    /// The number of jobs that have not succeeded for a period and a quarter.
-    /// - Complexity: O(overdue jobs + running jobs × log jobs).
-    package var overdueJobCount: Int {
-        var count = jobStore.overdueCount(at: logTime)
-        guard var cursor = runningJobsCursor(prefix: RawSpan(), after: RawSpan()) else { return count }
-        while let run = nextRunningJob(&cursor, prefix: RawSpan()) {
-            let job = jobStore.job(named: claimStore.name(ofLease: claimStore.claims[run].lease))
-            if let job, job.overdueAt <= logTime { count -= 1 }
-            if overdueTime(of: job, running: run) <= logTime { count += 1 }
-        }
-        return count
-    }
-
     /// When a job is overdue while a run holds its lease.
     ///
     /// From level 3 on, the run's own period counts from its grant. The job gets that period only when the run ends, so a
     /// first run that hangs would raise no alert, and neither would one with a new schedule.
-    private func overdueTime(of job: Job?, running run: ClaimSlot) -> LogTime {
+    func overdueTime(of job: Job?, running run: ClaimSlot) -> LogTime {
         guard settings.hasLevel3 else { return job?.overdueAt ?? .never }
         var period = claimStore.details(ofClaim: run).job.period
         if period == .zero, let job, !job.hasEndedRun { period = job.period }
         let ownTime = period == .zero ? .never : claimStore.claims[run].grantedAt + Job.timeUntilOverdue(period: period)
         guard let job, job.hasEndedRun else { return ownTime }
         return min(job.overdueAt, ownTime)
-    }
-
-    /// The number of jobs with an unrepaired failure.
-    ///
-    /// A job does not count while the first retry of its failure runs: a long job that the next machine repairs would
-    /// otherwise raise an alert. Later retries count, so that a job which fails again and again does raise it.
-    /// - Complexity: O(running jobs × log jobs) if any job is failing.
-    package var failingJobCount: Int {
-        guard jobStore.failingCount > 0, var cursor = runningJobsCursor(prefix: RawSpan(), after: RawSpan()) else {
-            return 0
-        }
-        var count = jobStore.failingCount
-        while let run = nextRunningJob(&cursor, prefix: RawSpan()) {
-            let job = jobStore.job(named: claimStore.name(ofLease: claimStore.claims[run].lease))
-            if job?.hasFailedOnlyOnce(at: Text.string(claimStore.occurrence(ofClaim: run))) == true { count -= 1 }
-        }
-        return count
     }
 
     /// One page of the jobs whose names begin with `prefix` and come after `after`. A page ends after `limit` jobs or
@@ -86,12 +56,12 @@ extension StateMachine {
         return page
     }
 
-    private func runningJobsCursor(prefix: RawSpan, after: RawSpan) -> OrderedIndex.Cursor? {
+    func runningJobsCursor(prefix: RawSpan, after: RawSpan) -> OrderedIndex.Cursor? {
         claimStore.cursor(in: claimStore.runningJobs, prefix: prefix, after: after)
     }
 
     /// The next run that holds a lease with this prefix. Skips runs that have expired, and those from before a restore.
-    private func nextRunningJob(_ cursor: inout OrderedIndex.Cursor, prefix: RawSpan) -> ClaimSlot? {
+    func nextRunningJob(_ cursor: inout OrderedIndex.Cursor, prefix: RawSpan) -> ClaimSlot? {
         while let lease = claimStore.runningJobs.next(&cursor), claimStore.name(ofLease: lease).hasPrefix(prefix) {
             let run = claimStore.leases[lease].holders.first
             if isLiveRun(run) { return run }
@@ -114,7 +84,10 @@ extension StateMachine {
             lastFailure: job.lastFailure, done: job.completions.map(\.occurrence),
             overdueIn: period == .zero ? .zero : overdueAt - logTime)
         view.unrepaired = job.unrepaired
-        view.nextRun = job.nextRun.map { NextRunView(dueAt: $0.dueAtWallTime, isMissed: isMissed(job)) }
+        if let nextRun = job.nextRun {
+            let isMissed = unsafe run == nil && isMissed(job.name.span.bytes, JobDeadlines(job))
+            view.nextRun = NextRunView(dueAt: nextRun.dueAtWallTime, isMissed: isMissed)
+        }
         view.isInFirstRetry =
             run.map { job.hasFailedOnlyOnce(at: Text.string(claimStore.occurrence(ofClaim: $0))) } ?? false
         view.running = run.map { run in

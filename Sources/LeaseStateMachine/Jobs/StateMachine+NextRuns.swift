@@ -63,20 +63,21 @@ extension StateMachine {
         jobStore.store(job)
     }
 
-    /// The number of jobs whose next run is long due, and has not been requested.
-    /// - Complexity: O(jobs whose next run is long due).
-    package var missedJobCount: Int { jobStore.count(missedAt: logTime, where: isMissed) }
-
-    func isMissed(_ job: Job) -> Bool {
-        unsafe job.missedAt <= logTime && !hasLiveRun(ofLeaseNamed: job.name.span.bytes)
+    /// Whether the latest run of a job has not started, and no run holds its lease or waits for it.
+    func isMissed(_ name: RawSpan, _ deadlines: JobDeadlines) -> Bool {
+        deadlines.isMissed(at: logTime, wallTime) && !hasLiveHoldingRun(ofLeaseNamed: name)
+            && !hasLiveWaitingRun(ofLeaseNamed: name)
     }
 
-    /// Whether a run of a job holds a lease or waits for it.
-    /// - Complexity: O(waiters before the first run).
-    private func hasLiveRun(ofLeaseNamed name: RawSpan) -> Bool {
+    func hasLiveHoldingRun(ofLeaseNamed name: RawSpan) -> Bool {
         guard let lease = claimStore.lease(named: name) else { return false }
         let holder = claimStore.leases[lease].holders.first
-        if holder != .none, isLiveRun(holder) { return true }
+        return holder != .none && isLiveRun(holder)
+    }
+
+    /// - Complexity: O(waiters before the first run).
+    private func hasLiveWaitingRun(ofLeaseNamed name: RawSpan) -> Bool {
+        guard let lease = claimStore.lease(named: name) else { return false }
         var waiter = claimStore[.waiting, lease].first
         while waiter != .none, !isLiveRun(waiter) { waiter = claimStore.claims[waiter].next }
         return waiter != .none

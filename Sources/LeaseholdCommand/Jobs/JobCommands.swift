@@ -9,7 +9,7 @@ extension Subcommand {
     static let jobList = Subcommand(
         name: "job list",
         parameters: [.optional("PREFIX")],
-        flags: Flag.client,
+        flags: [.boolean("wide", "show periods, holders, occurrences and the reasons of failures too")] + Flag.client,
         summary: "Show scheduled jobs with their last runs and their next run.",
         details: """
             A job is listed from its first leasehold run with --schedule, --once-per
@@ -38,18 +38,7 @@ extension Subcommand {
         }
         if jobs.isEmpty { arguments.output.warnIfPattern(prefix: prefix) }
         try arguments.output.write(.array(jobs.map { $0.json(pauses: pauses) })) {
-            let showsRunning = jobs.contains { $0.running != nil }
-            let showsNextRun = jobs.contains { $0.nextRun != nil }
-            var table = Table(
-                [.text("name"), .text("period"), .text("state"), .text("last success"), .text("last failure")]
-                    + (showsNextRun ? [.text("next run")] : []) + (showsRunning ? [.text("running since")] : []))
-            for job in jobs {
-                var row = job.tableRow(isPaused: !pauses.covering(job.name).isEmpty)
-                if showsNextRun { row.append(job.nextRun?.text ?? "") }
-                if showsRunning { row.append(job.running?.text ?? "") }
-                table.append(row)
-            }
-            return table.text + pauses.notice
+            (arguments.has("wide") ? wideTable(of: jobs, pauses) : shortTable(of: jobs, pauses)) + pauses.notice
         }
         return 0
     }
@@ -83,6 +72,39 @@ extension Subcommand {
     }
 }
 
+/// Fits a terminal of 120 columns, unless the names are long.
+private func shortTable(of jobs: [JobView], _ pauses: [Pause]) -> String {
+    func minute(_ time: WallTime?) -> String { time.flatMap { calendarTime($0).split(atLast: ":")?.before } ?? "" }
+    let showsNextRun = jobs.contains { $0.nextRun != nil }
+    var table = Table(
+        [.text("name"), .text("state"), .text("last success"), .text("last failure")]
+            + (showsNextRun ? [.text("next run")] : []))
+    for job in jobs {
+        let times =
+            [job.lastSuccess?.tenure.endedAt, job.lastFailure?.tenure.endedAt]
+            + (showsNextRun ? [job.nextRun?.roundedTime] : [])
+        let state = job.state(failing: "failing", isPaused: !pauses.covering(job.name).isEmpty)
+        table.append([job.name, state] + times.map(minute))
+    }
+    let hasFailures = jobs.contains(where: \.isFailing)
+    return table.text + (hasFailures ? "\nFor the occurrences and the reasons of the failures, add --wide.\n" : "")
+}
+
+private func wideTable(of jobs: [JobView], _ pauses: [Pause]) -> String {
+    let showsRunning = jobs.contains { $0.running != nil }
+    let showsNextRun = jobs.contains { $0.nextRun != nil }
+    var table = Table(
+        [.text("name"), .text("period"), .text("state"), .text("last success"), .text("last failure")]
+            + (showsNextRun ? [.text("next run")] : []) + (showsRunning ? [.text("running since")] : []))
+    for job in jobs {
+        var row = job.tableRow(isPaused: !pauses.covering(job.name).isEmpty)
+        if showsNextRun { row.append(job.nextRun.map { calendarTime($0.roundedTime) } ?? "") }
+        if showsRunning { row.append(job.running?.text ?? "") }
+        table.append(row)
+    }
+    return table.text
+}
+
 extension JobView {
     fileprivate func tableRow(isPaused: Bool) -> [String] {
         let day = Nanoseconds.seconds(86_400)
@@ -91,17 +113,20 @@ extension JobView {
         let isInDays = period > day && period.rawValue % day.rawValue == 0
         return [
             name, period == .zero ? "" : isInDays ? "\(period.rawValue / day.rawValue)d" : formatDuration(period),
-            state(isPaused: isPaused), lastSuccess.map { $0.text(hasFailed: false) } ?? "",
+            state(failing: failingText, isPaused: isPaused), lastSuccess.map { $0.text(hasFailed: false) } ?? "",
             lastFailure.map { $0.text(hasFailed: true) } ?? "",
         ]
     }
 
-    private func state(isPaused: Bool) -> String {
+    private var failingText: String {
         // The last failure may be that of a catch-up, and need not be the one to repair.
         let isLastFailure = unrepaired == [lastFailure?.tenure.occurrence ?? ""]
         let count = unrepaired.count
         let named = count > 2 ? [unrepaired[0], "\(count - 1) more"] : unrepaired
-        let failing = isLastFailure ? "failing" : "failing for \(named.joined(separator: " and "))"
+        return isLastFailure ? "failing" : "failing for \(named.joined(separator: " and "))"
+    }
+
+    fileprivate func state(failing: String, isPaused: Bool) -> String {
         let states = [
             (isMissed, "missed"), (isOverdue, "overdue"), (isFailing, failing), (running != nil, "running"),
             (isPaused, "paused"),
@@ -113,7 +138,7 @@ extension JobView {
 
 extension NextRunView {
     /// Rounded to a second, because the time is a few milliseconds before or after the scheduled minute.
-    fileprivate var text: String { calendarTime(WallTime(dueAt.rawValue &+ 500_000_000)) }
+    fileprivate var roundedTime: WallTime { WallTime(dueAt.rawValue &+ 500_000_000) }
 }
 
 extension RunningJob {

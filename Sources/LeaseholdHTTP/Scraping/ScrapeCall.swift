@@ -78,7 +78,7 @@ struct ScrapeCall: HTTPCall {
     /// Adds the series of an answer, and plans the reads that follow from it.
     private mutating func record(_ answer: RequestAnswer, to read: Read, at logTime: LogTime) throws(HTTPError) {
         switch (read, answer) {
-        case (.jobs(let prefix, _, let count), .jobs(let response)): record(response.page, of: prefix, after: count)
+        case (.jobs(let prefix, _, let count), .jobs(let response)): record(response, of: prefix, after: count)
         case (.lease(let name, let hasHistory), .lease(let response)):
             results.add(.leaseHolders, name, Int(response.lease.holderCount))
             results.add(.leasePaused, name, response.pauses.isEmpty ? 0 : 1)
@@ -97,16 +97,17 @@ struct ScrapeCall: HTTPCall {
         }
     }
 
-    private mutating func record(_ page: JobViewPage, of prefix: String, after earlierCount: Int) {
+    private mutating func record(_ response: JobsResponse, of prefix: String, after earlierCount: Int) {
+        let page = response.page
         if !selection.isCoveredByAnother(prefix) {
             let jobs = page.jobs.prefix(ScrapeSelection.maxJobs - jobCount)
-            for job in jobs { results.add(job) }
+            for job in jobs { results.add(job, pauses: response.pauses) }
             jobCount += jobs.count
             if jobs.count < page.jobs.count { results.isTruncated = true }
         }
         let count = earlierCount + page.jobs.count
         guard page.hasMore, let last = page.jobs.last, count <= ScrapeSelection.maxJobs else {
-            return results.add(.prefixJobs, prefix, count)
+            return results.add(.prefixJobs, selection.label(ofPrefix: prefix), count)
         }
         planned.append(.jobs(prefix: prefix, after: last.name, count: count))
     }

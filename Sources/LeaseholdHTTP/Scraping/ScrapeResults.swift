@@ -5,21 +5,25 @@ internal import LeaseholdClientCore
 /// The series of a scrape by name.
 struct ScrapeResults: Sendable {
     enum Series: Int, CaseIterable {
-        case prefixJobs, jobMissed, jobOverdue, jobFailing
+        case prefixJobs, jobMissed, jobOverdue, jobFailing, jobPaused, jobLastSuccess, jobRunning
         case leaseHolders, leasePaused, leaseFailures
         case groupPartitions, groupUnowned, groupUnownedInPause, groupDeclined, groupPaused, groupFailures
 
         fileprivate var metric: (name: String, help: String) {
             switch self {
             case .prefixJobs: ("leasehold_prefix_jobs", "The scheduled jobs whose names begin with a selected prefix.")
-            case .jobMissed:
-                ("leasehold_job_missed", "Whether the next run was due 15 minutes ago, and has not been requested.")
+            case .jobMissed: ("leasehold_job_missed", "Whether the latest run of the job has not started.")
             case .jobOverdue: ("leasehold_job_overdue", "Whether the job has not succeeded for a period and a quarter.")
             case .jobFailing:
                 (
                     "leasehold_job_failing",
                     "Whether the job has an unrepaired failure, unless its first retry is running."
                 )
+            case .jobPaused: ("leasehold_job_paused", "Whether a pause covers the job.")
+            case .jobLastSuccess:
+                ("leasehold_job_last_success_timestamp_seconds", "When the last success ended. Absent without one.")
+            case .jobRunning:
+                ("leasehold_job_running_seconds", "How long the current run has lasted. Absent without one.")
             case .leaseHolders: ("leasehold_lease_holders", "The holders of a lease, or the members of a service.")
             case .leasePaused: ("leasehold_lease_paused", "Whether a pause covers the lease or service.")
             case .leaseFailures:
@@ -56,10 +60,15 @@ struct ScrapeResults: Sendable {
         samples[series.rawValue].addSample(series.metric.name, (series == .prefixJobs ? "prefix" : "name", name), value)
     }
 
-    mutating func add(_ job: JobView) {
+    mutating func add(_ job: JobView, pauses: [Pause]) {
         add(.jobMissed, job.name, job.isMissed ? 1 : 0)
         add(.jobOverdue, job.name, job.isOverdue ? 1 : 0)
         add(.jobFailing, job.name, job.isFailing && !job.isInFirstRetry ? 1 : 0)
+        add(.jobPaused, job.name, pauses.contains { job.name.hasPrefix($0.prefix) } ? 1 : 0)
+        if let success = job.lastSuccess {
+            add(.jobLastSuccess, job.name, Int(success.tenure.endedAt.rawValue / 1_000_000_000))
+        }
+        if let run = job.running { add(.jobRunning, job.name, Int(run.details.duration.milliseconds / 1_000)) }
     }
 
     /// Counts the tenures that an alert is about. An operator who has ended a holder knows of that already.

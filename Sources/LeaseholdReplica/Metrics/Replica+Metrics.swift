@@ -12,16 +12,7 @@ extension Replica {
         page.addGauge("leasehold_claims_holding", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
         page.addGauge("leasehold_claims_waiting", "Claims that wait in a queue.", machine.waiterCount)
         page.addGauge("leasehold_records", "Stored records.", machine.recordCount)
-        page.addGauge(
-            "leasehold_jobs_overdue", "Scheduled jobs without a success for a period and a quarter.",
-            machine.overdueJobCount)
-        page.addGauge(
-            "leasehold_jobs_missed",
-            "Scheduled jobs whose next run was due 15 minutes ago, and has not been requested.",
-            machine.missedJobCount)
-        page.addGauge(
-            "leasehold_jobs_failing", "Scheduled jobs with an unrepaired failure, unless its first retry is running.",
-            machine.failingJobCount)
+        writeJobMetrics(to: &page)
         page.addGauge(
             "leasehold_long_pauses", "Pauses without an end, or with more than a day left.", machine.longPauseCount)
         page.addGauge(ReservedNamespace.sessionMetric, "Sessions, which lock keys.", machine.sessionCount)
@@ -74,5 +65,21 @@ extension Replica {
             status.state == .working || status.state == .waiting ? 1 : 0)
         page.addGauge(
             "leasehold_automation_paused", "Whether the setting automation is off.", isAutomationPaused ? 1 : 0)
+    }
+}
+
+extension Replica {
+    private func writeJobMetrics(to page: inout MetricsPage) {
+        let (all, alerting) = machine.jobCounts
+        page.addGauge(
+            "leasehold_jobs_overdue", "Scheduled jobs without a success for a period and a quarter.", all.overdue)
+        page.addGauge("leasehold_jobs_missed", "Scheduled jobs whose latest run has not started.", all.missed)
+        page.addGauge(
+            "leasehold_jobs_failing", "Scheduled jobs with an unrepaired failure, unless its first retry is running.",
+            all.failing)
+        let states = [("missed", alerting.missed), ("overdue", alerting.overdue), ("failing", alerting.failing)]
+        page.addGauges(
+            "leasehold_jobs_alerting", "Scheduled jobs in a state that neither a pause nor another state explains.",
+            by: "state", states.map { ($0, UInt64($1)) })
     }
 }

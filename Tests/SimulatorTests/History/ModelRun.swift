@@ -193,9 +193,11 @@ struct ModelRun {
         }
         let overdue = model.jobPage(after: "", limit: 100).jobs.count(where: \.isOverdue)
         if overdue > 0 { coverage.note("job overdue") }
-        if machine.overdueJobCount != overdue { differences.append("entry \(index): \(overdue) jobs are overdue") }
+        if machine.jobCounts.all.overdue != overdue {
+            differences.append("entry \(index): \(overdue) jobs are overdue")
+        }
         let missed = model.jobPage(after: "", limit: 100).jobs.count(where: \.isMissed)
-        if machine.missedJobCount != missed { differences.append("entry \(index): \(missed) jobs are missed") }
+        if machine.jobCounts.all.missed != missed { differences.append("entry \(index): \(missed) jobs are missed") }
     }
 
     /// Checks that the copies have not changed, and that changing them does not affect the original.

@@ -31,6 +31,11 @@ extension ReferenceModel {
 
         var hasRun: Bool { success != nil || failure != nil }
 
+        fileprivate var occurrencesWithResults: [String] {
+            let lastRuns = [success, failure].compactMap { $0?.tenure.occurrence }
+            return lastRuns + completions.map(\.occurrence) + older.suffix(400) + attempts + unrepaired
+        }
+
         fileprivate var evictableAt: LogTime {
             let inactive = lastRun + (period.map { $0 / 4 * 5 } ?? .seconds(366 * 86_400))
             return max(inactive, next.map { $0.due + .seconds(86_400) } ?? .zero)
@@ -197,7 +202,10 @@ extension ReferenceModel {
             view.unrepaired = job.unrepaired
             view.nextRun = job.next.map { next in
                 let isAsked = asking.contains { $0.name == job.name }
-                return NextRunView(dueAt: next.wallTime, isMissed: !isAsked && logTime - next.due >= .seconds(900))
+                let isLongDue = max(logTime - next.due, wallTime - next.wallTime) >= .seconds(900)
+                let isFrequent = job.period.map { $0 <= .seconds(900) } ?? false
+                let isLost = !isFrequent && !job.occurrencesWithResults.contains(next.occurrence)
+                return NextRunView(dueAt: next.wallTime, isMissed: !isAsked && (isLongDue || isLost))
             }
             if let run = runs.first(where: { $0.name == job.name }), let grant = run.grant {
                 let asked = run.job?.terms.period ?? .zero

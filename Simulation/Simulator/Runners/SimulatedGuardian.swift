@@ -17,6 +17,7 @@ final class SimulatedGuardian: SimulatedProcess {
     private var hasReported = false
     private var hasReapedCommand = false
     private var hasAnnouncedWait = false
+    private var hasAnnouncedSparing = false
     /// Signals that have arrived before the command was started.
     private var earlySignals: [SimulatedSignal] = []
 
@@ -26,6 +27,7 @@ final class SimulatedGuardian: SimulatedProcess {
         (self.state, self.runner, messages, command, hasReported) = (state, runner, [], nil, false)
         hasReapedCommand = false
         hasAnnouncedWait = false
+        hasAnnouncedSparing = false
         earlySignals = []
         world.prepareStart(of: self)
         world.scheduleTurn(self)
@@ -104,6 +106,10 @@ final class SimulatedGuardian: SimulatedProcess {
             if command.hasSparedWorker { state.sparedProcessSignalled() }
             command.kill(world)
         case .report, .nameAwaited, nil: break
+        }
+        let isSparing = state.sparesProcesses && command.hasSparedWorker
+        if exchange(&hasAnnouncedSparing, with: isSparing) != isSparing {
+            runner.messages.append(.sparesProcesses(isSparing))
         }
     }
 

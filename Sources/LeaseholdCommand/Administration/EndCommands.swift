@@ -24,10 +24,10 @@ extension Subcommand {
             learns of the revocation at its next renewal, and can release the lease earlier.
 
             To let a holder finish, choose a grace that exceeds its longest step by one TTL.
-            A warning reports a grace that adds no time. The command of leasehold run gets
-            SIGTERM, unless it has --on-lost kill, and SIGKILL at the end of the grace. A
-            library's work gets about the grace minus one TTL, but is interrupted as soon as
-            its own grace option has passed.
+            A grace adds no time unless it extends the lease by 1s plus 2 % of the TTL, and a
+            warning reports that. The command of leasehold run gets SIGTERM, unless it has
+            --on-lost kill, and SIGKILL at the end of the grace. A library's work gets about
+            the grace minus one TTL, but is interrupted as soon as its own grace option has passed.
 
             Use --now only if the holder is certainly gone. Otherwise two holders can
             overlap, and only resources that check fencing tokens are protected. --now also

@@ -8,6 +8,8 @@ struct SparedProcesses {
     fileprivate var signalled: Set<Int32> = []
     /// Whether all processes have had their signal.
     fileprivate var hasSignalledAll = false
+    /// Whether the runner knows that there are spared processes.
+    fileprivate var isAnnounced = false
     /// The first spared processes that needed a signal, for the warning.
     fileprivate(set) var signalledNames: [String] = []
 }
@@ -17,8 +19,7 @@ struct SparedProcesses {
 extension Guardian {
     borrowing func findSparedProcesses(in table: ProcessTable) -> [ProcessTable.Entry] {
         guard !spared.hasSignalledAll else { return [] }
-        let excluded = status == nil ? spared.signalled.union([command.id]) : spared.signalled
-        let orphans = Set(table.descendants(of: CurrentProcess.id, excluding: excluded).map(\.id))
+        let orphans = Set(table.descendants(of: CurrentProcess.id, excluding: settledProcesses).map(\.id))
         return table.descendantsInSession(of: CurrentProcess.id).filter { orphans.contains($0.id) && isAwaited($0) }
     }
 
@@ -29,16 +30,27 @@ extension Guardian {
             if status == nil { terminateAllProcesses(in: table) }
             return
         }
-        terminateProcesses(in: table, excluding: Set(findSparedProcesses(in: table).map(\.id)))
+        let found = findSparedProcesses(in: table)
+        announce(hasSparedProcesses: !found.isEmpty)
+        terminateProcesses(in: table, excluding: Set(found.map(\.id)))
+    }
+
+    /// Sends TERM to what the spared processes have left behind and is not spared itself, such as the `sleep` of a
+    /// helper's loop. It could keep a pipe open for a spared process.
+    mutating func checkSparedProcesses() {
+        guard !spared.hasSignalledAll, case let table = ProcessTable.ownTree(), canTellProcessesApart(in: table) else {
+            return
+        }
+        let found = findSparedProcesses(in: table)
+        announce(hasSparedProcesses: !found.isEmpty)
+        terminateProcesses(in: table, excluding: settledProcesses.union(found.map(\.id)))
     }
 
     mutating func terminateSparedProcesses() {
         let table = ProcessTable.ownTree()
         guard recordSignalToSparedProcesses(in: table) else { return }
         guard canTellProcessesApart(in: table) else { return terminateAllProcesses(in: table) }
-        let found = findSparedProcesses(in: table).map(\.id)
-        for id in found { for signal in Self.terminationSignals { CurrentProcess.send(signal, to: id) } }
-        spared.signalled.formUnion(found)
+        terminateProcesses(in: table, excluding: settledProcesses)
     }
 
     /// Call this after KILL was sent to the processes of the table.
@@ -59,6 +71,16 @@ extension Guardian {
         return true
     }
 
+    /// The processes whose descendants are not spared, and get no further TERM. A command may start some to clean up.
+    private var settledProcesses: Set<Int32> { status == nil ? spared.signalled.union([command.id]) : spared.signalled }
+
+    /// The runner gets a supervisor's signal first, so it must know that the signal can cut off spared processes.
+    private mutating func announce(hasSparedProcesses: Bool) {
+        guard spared.isAnnounced != hasSparedProcesses else { return }
+        spared.isAnnounced = hasSparedProcesses
+        reportAtOnce(.sparesProcesses(hasSparedProcesses))
+    }
+
     private borrowing func canTellProcessesApart(in table: ProcessTable) -> Bool {
         Descendants.canBeSupervised && table.isComplete
     }
@@ -69,7 +91,9 @@ extension Guardian {
     }
 
     private mutating func terminateProcesses(in table: ProcessTable, excluding excluded: Set<Int32>) {
+        let found = table.descendants(of: CurrentProcess.id, excluding: excluded)
+        guard !found.isEmpty || excluded.isEmpty else { return }
         Descendants.send(Self.terminationSignals, group: command.id, excluding: excluded, in: table)
-        spared.signalled.formUnion(table.descendants(of: CurrentProcess.id, excluding: excluded).map(\.id))
+        spared.signalled.formUnion(found.map(\.id))
     }
 }

@@ -44,15 +44,16 @@ extension Guardian {
     }
 
     private static var wrapperAdvice: String {
-        "leasehold run forwards SIGTERM only to the main process, so a wrapper script must exec its program"
+        "if the command is a wrapper script, it must exec its program, because only the main process gets SIGTERM"
     }
 
     private borrowing func explainSparedProcesses() {
         let names = printable(spared.signalledNames.joined(separator: ", "))
         Runner.warn(
             "the record of \(lease) is not saved, because its command has left \(names) running, which did not finish "
-                + "in time after the stop; let the command wait for such a process, or add --kill-background if it is "
-                + "not part of the work" + (hasForwardedTerminate ? "; \(Self.wrapperAdvice)" : ""))
+                + "in time; let the command wait for such a process, or add --kill-background if it is "
+                + "not part of the work")
+        if hasForwardedTerminate { Runner.warn(Self.wrapperAdvice) }
     }
 
     borrowing func nameAwaitedProcesses() {

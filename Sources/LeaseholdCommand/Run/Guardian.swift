@@ -48,7 +48,7 @@ struct Guardian: ~Copyable {
 
     /// How often to check a process group whose members are not children. No signal reports their end.
     private static var groupCheckInterval: Nanoseconds { .milliseconds(10) }
-    /// How often to look for awaited processes. No signal reports that one has left the session.
+    /// How often to look for awaited processes. No signal reports that one has left the session or its parent.
     private static var sessionCheckInterval: Nanoseconds { .milliseconds(100) }
 
     /// A stopped process cannot react to TERM before it continues.
@@ -95,9 +95,7 @@ struct Guardian: ~Copyable {
     /// Runs the command, and reports its end. If the runner dies before it has released the leases, releases them.
     mutating func run() throws(SystemError) {
         let end = try runCommand()
-        report(end)
-        // A runner of partitions reads its channels only after this signal.
-        if hasRunner { CurrentProcess.send(.child, to: CurrentProcess.parentID) }
+        reportAtOnce(end)
         try timer.set(.never)
         try CurrentProcess.resume(at: .never)
         while hasRunner, !state.isDismissed {
@@ -123,7 +121,11 @@ struct Guardian: ~Copyable {
             receiveMessages()
             // One action a turn: a round of killing may take longer than the pause before the next one, and the
             // processes that ended must be reaped in between (trap 56).
-            if let order = state.nextAction(now: SystemClocks.monotonic) { perform(order) }
+            if let order = state.nextAction(now: SystemClocks.monotonic) {
+                perform(order)
+            } else if state.sparesProcesses {
+                checkSparedProcesses()
+            }
             try timer.set(min(state.nextActionTime, nextCheck))
             try CurrentProcess.resume(at: state.nextActionTime)
             try loop.wait(until: .never, into: &events)
@@ -146,7 +148,8 @@ struct Guardian: ~Copyable {
     /// When to look for changes of processes that no signal reports.
     private var nextCheck: MonotonicTime {
         if mustPollGroup { return SystemClocks.monotonic + Self.groupCheckInterval }
-        return state.awaitsProcesses ? SystemClocks.monotonic + Self.sessionCheckInterval : .never
+        return state.awaitsProcesses || state.sparesProcesses
+            ? SystemClocks.monotonic + Self.sessionCheckInterval : .never
     }
 
     /// Ends the wait if no process is left in the command's session, and keeps the runner informed.
@@ -238,6 +241,12 @@ struct Guardian: ~Copyable {
     }
 
     private borrowing func report(_ message: GuardianMessage) { channel.send(message.bytes) }
+
+    /// A runner of partitions reads its channels only after SIGCHLD.
+    borrowing func reportAtOnce(_ message: GuardianMessage) {
+        report(message)
+        if hasRunner { CurrentProcess.send(.child, to: CurrentProcess.parentID) }
+    }
 
     /// Reaps children. Returns false if there are none left.
     private mutating func reapChildren() throws(SystemError) -> Bool {

@@ -169,7 +169,7 @@ struct PartitionCommands {
             case .message(let bytes):
                 if let message = GuardianMessage(bytes) { commands[index].state.handleMessage(message) }
                 // Messages are read late, so a wait that is reported now may have begun before the signal.
-                if isAskedToEnd { commands[index].state.recordRequestToEnd() }
+                if isAskedToEnd { commands[index].state.recordRequestToEnd(isNew: false) }
             }
         }
     }

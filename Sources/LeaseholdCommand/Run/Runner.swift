@@ -221,7 +221,7 @@ struct Runner: ~Copyable {
             case .message(let bytes):
                 guard let event = GuardianMessage(bytes) else { continue }
                 // The awaited processes may have died of a signal that this process has not read yet.
-                if run.awaitsProcesses { try forwardSignals(to: channel, &run) }
+                if run.awaitsProcesses || run.sparesProcesses { try forwardSignals(to: channel, &run) }
                 run.handleMessage(event)
                 if event == .interrupted { terminationSignal = terminationSignal ?? .interrupt }
                 guard event == .stopped else { continue }

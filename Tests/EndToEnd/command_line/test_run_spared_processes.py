@@ -1,6 +1,7 @@
 """With `--record`, a stop spares the processes that the command's earlier steps have left running."""
 
 import os
+import pathlib
 import signal
 
 import pytest
@@ -95,6 +96,32 @@ def test_nothing_is_saved_if_a_supervisor_signals_the_spared_process(line, tmp_p
         os.kill(process, signal.SIGTERM)
     assert runner.wait(30) == 0
     assert record_of(line, name) is None
+
+
+@pytest.mark.parametrize(("stop", "status"), [("max_hold", -signal.SIGTERM), ("worker", 0)])
+def test_nothing_is_saved_if_the_supervisor_reaches_the_guardian_last(line, tmp_path, stop, status):
+    runner, name = stop_command(line, tmp_path, stop, *LONG_GRACE)
+    # The runner has read the guardian's report once it has been idle.
+    wait_for(lambda: pathlib.Path(f"/proc/{runner.pid}/stat").read_text().split()[2] == "S", 30, "an idle runner")
+    for process in (runner.pid, int((tmp_path / "compressor").read_text())):
+        os.kill(process, signal.SIGTERM)
+    assert runner.wait(30) == status
+    assert record_of(line, name) is None
+
+
+def test_sleep_that_a_stopped_helper_leaves_behind_does_not_keep_a_log_open(line, tmp_path):
+    helper = f"(sleep 600 & echo $$ >&3; {WAIT}) &"
+    runner, name = stop_command(line, tmp_path, "signal", *LONG_GRACE, script=f"exec 3>&1 > >(cat > log); {SAVE_AT_TERM}; {helper} wait")
+    (tmp_path / "finish").touch()
+    assert runner.wait(30) == 0
+    assert record_of(line, name) == "new"
+
+
+def test_daemon_of_a_spared_process_gets_sigterm_with_it(line, tmp_path):
+    daemon = f"""setsid -w sh -c 'trap "touch terminated; exit" TERM; echo $0; {WAIT}' $$"""
+    runner, _ = stop_command(line, tmp_path, "worker", *LONG_GRACE, script=f"( ({daemon}; true) & ); {WAIT}")
+    assert runner.wait(30) == 0
+    assert (tmp_path / "terminated").exists()
 
 
 def test_wrapper_that_dies_of_a_forwarded_signal_is_advised_to_exec(line, tmp_path):

@@ -96,6 +96,16 @@ final class SparedProcessTests: XCTestCase {
         XCTAssertEqual(state.finalMessage(.exited(0)), .cutShort(.signal))
     }
 
+    func testOnlyANewSignalToTheRunnerEndsTheWaitForSparedProcesses() {
+        for (isNew, cause) in [(true, GuardianState.Cause.stop), (true, .finished), (false, .stop)] {
+            var run = RunnerState(heldUntil: [at(1_000)], ttl: .seconds(1), grace: .zero)
+            run.handleMessage(GuardianMessage(GuardianMessage.sparesProcesses(true).bytes) ?? .stopped)
+            run.recordRequestToEnd(isNew: isNew)
+            run.handleMessage(.ended(.exited(0), cause))
+            XCTAssertEqual(run.outcome, isNew ? .cutShort(.signal) : .stopped(.exited(0)))
+        }
+    }
+
     func testNothingIsSparedWithoutARecordOrWithKillBackground() {
         for var state in [guardian(savesRecord: false), guardian(maxWait: .none)] {
             state.requestStop(Fixtures.deadlines(0, 100))

@@ -65,6 +65,8 @@ package enum GuardianMessage: Hashable, Sendable {
     case ended(ExitStatus, GuardianState.Cause)
     /// The command has exited with 0, and the guardian has begun or finished waiting for the processes of its session.
     case awaitsProcesses(Bool)
+    /// A stop has begun or finished sparing processes.
+    case sparesProcesses(Bool)
     /// In place of `ended`: the command has exited with 0, but awaited or spared processes had to be ended.
     case cutShort(GuardianState.Cutoff)
 
@@ -79,6 +81,7 @@ package enum GuardianMessage: Hashable, Sendable {
         case .interrupted: encode(6)
         case .commandEnded(let inForeground): encode(7, inForeground ? 1 : 0)
         case .awaitsProcesses(let isWaiting): encode(8, isWaiting ? 1 : 0)
+        case .sparesProcesses(let isSparing): encode(10, isSparing ? 1 : 0)
         case .cutShort(let cutoff): encode(9, UInt64(cutoff.rawValue))
         }
     }
@@ -97,6 +100,7 @@ package enum GuardianMessage: Hashable, Sendable {
         case (6, _): self = .interrupted
         case (7, _): self = .commandEnded(inForeground: first == 1)
         case (8, _): self = .awaitsProcesses(first == 1)
+        case (10, _): self = .sparesProcesses(first == 1)
         case (9, _):
             guard let cutoff = GuardianState.Cutoff(rawValue: UInt8(truncatingIfNeeded: first)) else { return nil }
             self = .cutShort(cutoff)

@@ -38,7 +38,9 @@ package struct RunnerState: Sendable {
     package private(set) var hasCommandEnded = false
     /// Whether the guardian waits for processes that the command has left in its session.
     package private(set) var awaitsProcesses = false
-    /// Whether a signal has asked the run to end during that wait.
+    /// Whether the guardian waits for processes that a stop has spared.
+    package private(set) var sparesProcesses = false
+    /// Whether a signal has asked the run to end during either wait.
     private var isWaitInterrupted = false
     /// How the command's own process has ended, if the guardian has reported that.
     package private(set) var reportedStatus: ExitStatus?
@@ -153,11 +155,12 @@ package struct RunnerState: Sendable {
         return .signal(number: number)
     }
 
-    /// A signal has asked the run to end. While the guardian ``awaitsProcesses``, call this before handling its next
-    /// message: a supervisor signals all processes of a service, so the awaited ones may die before the guardian hears of
-    /// the signal.
-    package mutating func recordRequestToEnd() {
-        if awaitsProcesses { isWaitInterrupted = true }
+    /// A signal has asked the run to end. While the guardian awaits or spares processes, call this before handling its
+    /// next message: a supervisor signals all processes of a service, so those may die before the guardian hears of the
+    /// signal.
+    /// - Parameter isNew: False for an earlier signal, which may itself have caused the stop that spares processes.
+    package mutating func recordRequestToEnd(isNew: Bool = true) {
+        if awaitsProcesses || (sparesProcesses && isNew) { isWaitInterrupted = true }
     }
 
     /// Whether the command has died of a signal that came from its terminal, as far as the runner can tell.
@@ -176,9 +179,11 @@ package struct RunnerState: Sendable {
             hasCommandEnded = true
             hasEndedInForeground = inForeground
         case .awaitsProcesses(let isWaiting): awaitsProcesses = isWaiting
+        case .sparesProcesses(let isSparing): sparesProcesses = isSparing
         case .cutShort(.lease): finish(.leaseLost(loss?.reason))
         case .cutShort(let cutoff): finish(.cutShort(cutoff))
         case .ended(let status, .finished): finish(isWaitInterrupted ? .cutShort(.signal) : .ended(status))
+        case .ended(.exited(0), .stop) where isWaitInterrupted: finish(.cutShort(.signal))
         case .ended(let status, .stop): finish(.stopped(status))
         // Without a process ID, the command never started: the guardian always sends `started` before `ended`.
         case .ended(_, .lease) where commandID == nil: finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))

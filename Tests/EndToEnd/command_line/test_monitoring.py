@@ -45,8 +45,12 @@ def metrics(module_stage):
     cluster = start_cluster(module_stage, backup_dir=f"{module_stage.directory}/backups")
     cause_decisions(cluster.leader())
     caller = Caller(cluster.leader().http_address, tls=cluster.identity)
-    caller.post("acquire", name="job", ttl="1m", occurrence="1")
-    text = caller.get("/metrics") + caller.get("/leasehold/v1/metrics?jobs=&leases=kept&groups=orders")
+    # Some series need a success, and others a run.
+    caller.post(
+        "release", name="job", claim=caller.post("acquire", name="job", ttl="1m", occurrence="1")["claim"], succeeded=True
+    )
+    caller.post("acquire", name="job", ttl="1m", occurrence="2")
+    text = caller.get("/metrics") + caller.get("/leasehold/v1/metrics?jobs=*&leases=kept&groups=orders")
     cluster.stop()
     return text
 
@@ -64,6 +68,25 @@ def test_alert_rules_pass_their_tests():
 def test_every_alert_has_a_test():
     alerts, tested = (set(re.findall(r"Leasehold\w+", (FILES / name).read_text())) for name in ("alerts.yml", "alerts-test.yml"))
     assert tested == alerts, "alerts with a test"
+
+
+def rule_groups() -> list[list[str]]:
+    """The text of each rule, by group."""
+    text = re.sub(r"(?m)^ *#.*\n", "", (FILES / "alerts.yml").read_text())
+    return [re.split(r"(?m)^      - ", group)[1:] for group in re.split(r"(?m)^  - name: ", text)[1:]]
+
+
+def test_no_group_has_more_rules_than_mimir_accepts() -> None:
+    assert 0 < max(map(len, rule_groups())) <= 20
+
+
+def test_recording_rules_precede_their_users_in_the_same_group() -> None:
+    for rules in rule_groups():
+        recorded: set[str] = set()
+        for rule in rules:
+            title, body = rule.split("\n", 1)
+            assert set(re.findall(r"leasehold:\w+", body)) <= recorded, title
+            recorded.add(title.removeprefix("record: "))
 
 
 def test_promtool_accepts_the_metrics(metrics):

@@ -153,9 +153,9 @@ tests:
     input_series:
       # The next machine repairs the first failure after three minutes. Node 2 is cut off, and has missed that.
       # The second failure stays, also after node 3 has become the leader.
-      - {series: 'leasehold_jobs_failing{job="leasehold", instance="1"}', values: 0x4 1x2 0x11 1x20}
-      - {series: 'leasehold_jobs_failing{job="leasehold", instance="2"}', values: 0x4 1x35}
-      - {series: 'leasehold_jobs_failing{job="leasehold", instance="3"}', values: 0x4 1x2 0x11 1x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="1", state="failing"}', values: 0x4 1x2 0x11 1x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="2", state="failing"}', values: 0x4 1x35}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="3", state="failing"}', values: 0x4 1x2 0x11 1x20}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x22 0x17}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x40}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="3"}', values: 0x22 1x17}
@@ -168,12 +168,12 @@ tests:
           - exp_labels: {job: leasehold, severity: warning}
             exp_annotations:
               summary: "Scheduled jobs with a failure that no run has repaired: 1."
-              description: "Run leasehold job list for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
+              description: "Run leasehold job list --wide for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
   - interval: 1m
     input_series:
       # Node 2 is cut off, and has missed the last success.
-      - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x19 2x20}
-      - {series: 'leasehold_jobs_overdue{job="leasehold", instance="2"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="1", state="overdue"}', values: 0x19 2x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="2", state="overdue"}', values: 1x40}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x40}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x40}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdJobsOverdue, exp_alerts: []}]
@@ -184,8 +184,8 @@ tests:
   - interval: 1m
     input_series:
       # Node 2 is cut off, and has not seen the last request.
-      - {series: 'leasehold_jobs_missed{job="leasehold", instance="1"}', values: 0x9 1x10}
-      - {series: 'leasehold_jobs_missed{job="leasehold", instance="2"}', values: 3x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="1", state="missed"}', values: 0x9 1x10}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="2", state="missed"}', values: 3x20}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x20}
       - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x20}
     alert_rule_test: [{eval_time: 9m, alertname: LeaseholdJobsMissed, exp_alerts: []}]
@@ -316,19 +316,19 @@ tests:
       - {series: 'leasehold_job_failing{job="names@leasehold", instance="1", name="a"}', values: 1x30}
       - {series: 'leasehold_job_failing{job="names@leasehold", instance="2", name="a"}', values: 1x30}
       - {series: 'leasehold_job_failing{job="names@leasehold", instance="1", name="b"}', values: 0x9 1x20}
-      - {series: 'leasehold_jobs_failing{job="leasehold", instance="1"}', values: 1x9 2x9 3x10}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="1", state="failing"}', values: 1x9 2x9 3x10}
       - {series: 'leasehold_job_missed{job="names@leasehold", instance="1", name="c"}', values: 0x9 1x20}
       - {series: 'leasehold_job_missed{job="names@leasehold", instance="2", name="c"}', values: 0x9 1x20}
-      - {series: 'leasehold_jobs_missed{job="leasehold", instance="1"}', values: 0x9 1x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="1", state="missed"}', values: 0x9 1x20}
       - {series: 'leasehold_job_overdue{job="names@leasehold", instance="1", name="c"}', values: 0x11 1x18}
       - {series: 'leasehold_job_overdue{job="names@leasehold", instance="1", name="d"}', values: 0x19 1x10}
-      - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x11 1x7 2x10}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", instance="1", state="overdue"}', values: 0x19 1x10}
     promql_expr_test:
       - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
         eval_time: 4m
         exp_samples: []
       - expr: count by (alertname, job, name) (ALERTS{alertname!="LeaseholdNodeDown", alertstate="firing"})
-        eval_time: 10m
+        eval_time: 12m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobFailing", job="leasehold", name="a"}', value: 1}
           - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="c"}', value: 1}
@@ -340,6 +340,136 @@ tests:
           - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="c"}', value: 1}
           - {labels: '{alertname="LeaseholdJobOverdue", job="leasehold", name="d"}', value: 1}
           - {labels: '{alertname="LeaseholdJobsFailing", job="leasehold"}', value: 1}
+  # In the next five tests, two clusters have the same jobs, but only one of them has a scrape by name.
+  - interval: 1m
+    input_series:
+      # A job looks missed for two evaluations during a failover. Later it is missed.
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="missed"}', values: 0 1 1 0x6 1x10}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-unnamed"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="missed"}', values: 0 1 1 0x6 1x10}
+      - {series: 'leasehold_job_missed{job="names@leasehold", name="a"}', values: 0 1 1 0x6 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 11m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsMissed", job="leasehold-unnamed"}', value: 1}
+  - interval: 1m
+    input_series:
+      # A pause ends at minute 20. The run of "waiting" then succeeds in three minutes, whereas that of "lost" is gone.
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="missed"}', values: 0x19 1x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="overdue"}', values: 0x19 1x2 0x17}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="failing"}', values: 0x19 1x20}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-unnamed"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="missed"}', values: 0x19 1x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="overdue"}', values: 0x19 1x2 0x17}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="failing"}', values: 0x19 1x20}
+      - {series: 'leasehold_job_paused{job="names@leasehold", name="waiting"}', values: 1x19 0x20}
+      - {series: 'leasehold_job_overdue{job="names@leasehold", name="waiting"}', values: 0x4 1x17 0x17}
+      - {series: 'leasehold_job_running_seconds{job="names@leasehold", name="waiting"}', values: _x20 0 60 120 stale}
+      - {series: 'leasehold_job_paused{job="names@leasehold", name="lost"}', values: 1x19 0x20}
+      - {series: 'leasehold_job_missed{job="names@leasehold", name="lost"}', values: 0x4 1x35}
+      - {series: 'leasehold_job_overdue{job="names@leasehold", name="lost"}', values: 0x9 1x30}
+      - {series: 'leasehold_job_paused{job="names@leasehold", name="broken"}', values: 1x19 0x20}
+      - {series: 'leasehold_job_failing{job="names@leasehold", name="broken"}', values: 1x40}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 19m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 21m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 24m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="lost"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsMissed", job="leasehold-unnamed"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="lost"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsMissed", job="leasehold-unnamed"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobFailing", job="leasehold", name="broken"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsFailing", job="leasehold-unnamed"}', value: 1}
+  - interval: 1m
+    input_series:
+      # A job that keeps failing becomes overdue too.
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="failing"}', values: 1x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="overdue"}', values: 0x20}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-unnamed"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="failing"}', values: 1x20}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="overdue"}', values: 0x20}
+      - {series: 'leasehold_job_failing{job="names@leasehold", name="a"}', values: 1x20}
+      - {series: 'leasehold_job_overdue{job="names@leasehold", name="a"}', values: 0 1x19}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobFailing", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsFailing", job="leasehold-unnamed"}', value: 1}
+  - interval: 1m
+    input_series:
+      # A run hangs, and a pause begins while its alert is pending. In the pause, it does not matter that the job is failing too.
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="overdue"}', values: 0x4 1x15}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="failing"}', values: 0x20}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-unnamed"}', values: 1x40}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="overdue"}', values: 0x4 1x15}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="failing"}', values: 0x20}
+      - {series: 'leasehold_job_overdue{job="names@leasehold", name="a"}', values: 0x4 1x15}
+      - {series: 'leasehold_job_running_seconds{job="names@leasehold", name="a"}', values: 0x5 60+60x14}
+      - {series: 'leasehold_job_paused{job="names@leasehold", name="a"}', values: 0x6 1x13}
+      - {series: 'leasehold_job_failing{job="names@leasehold", name="a"}', values: 0x11 1x8}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobOverdue", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsOverdue", job="leasehold-unnamed"}', value: 1}
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobOverdue", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsOverdue", job="leasehold-unnamed"}', value: 1}
+  - interval: 1m
+    input_series:
+      # The cluster grants nothing until minute 10, and the timers begin after that.
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x40}
+      - {series: 'up{job="leasehold"}', values: 1x40}
+      - {series: 'leasehold_problems{job="leasehold", code="quarantine"}', values: 1x9 0x10}
+      - {series: 'leasehold_jobs_alerting{job="leasehold", state="missed"}', values: 0x2 1x17}
+      - {series: 'leasehold_raft_is_leader{job="leasehold-unnamed"}', values: 1x40}
+      - {series: 'up{job="leasehold-unnamed"}', values: 1x40}
+      - {series: 'leasehold_problems{job="leasehold-unnamed", code="quarantine"}', values: 1x9 0x10}
+      - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="missed"}', values: 0x2 1x17}
+      - {series: 'leasehold_job_missed{job="names@leasehold", name="a"}', values: 0x2 1x17}
+    promql_expr_test:
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 11m
+        exp_samples: []
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+        eval_time: 13m
+        exp_samples:
+          - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="a"}', value: 1}
+          - {labels: '{alertname="LeaseholdJobsMissed", job="leasehold-unnamed"}', value: 1}
   - interval: 1m
     input_series:
       # A deployment and one failure alert nobody. A pause silences a lease that has stopped.

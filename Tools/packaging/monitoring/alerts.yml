@@ -1,5 +1,8 @@
 # Alert rules for Prometheus. They expect one job for the nodes of each cluster, with a name that begins with "leasehold".
 # A scrape by name has a job such as names@leasehold, which ends with that of its cluster.
+# LeaseholdOutage replaces the alerts of jobs and all alerts by name while it fires.
+# Grafana Mimir accepts at most 20 rules in a group. Only the rules of one group are evaluated in sequence, so each recording rule
+# is in the group of the rules that use it, and precedes them.
 groups:
   - name: leasehold
     rules:
@@ -142,48 +145,6 @@ groups:
         annotations:
           summary: "A client of {{ $labels.instance }} renews a claim that the cluster has not granted yet."
           description: "If volumes were restored from snapshots, run leasehold backup restore. Otherwise a client sends wrong IDs."
-      # The next four leave out what a scrape by name has alerts for.
-      # The gauge leaves out a job while the first retry of its failure runs, however long that takes.
-      - alert: LeaseholdJobsFailing
-        expr: >-
-          max by (job) (leasehold_jobs_failing and leasehold_raft_is_leader == 1)
-          - (sum by (job) (leasehold:job_failing) or 0 * max by (job) (leasehold_jobs_failing)) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Scheduled jobs with a failure that no run has repaired: {{ $value }}."
-          description: "Run leasehold job list for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
-      - alert: LeaseholdJobsMissed
-        expr: >-
-          max by (job) (leasehold_jobs_missed and leasehold_raft_is_leader == 1)
-          - (sum by (job) (leasehold:job_missed) or 0 * max by (job) (leasehold_jobs_missed)) > 0
-        # The two scrapes see a missed run at different times.
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "Scheduled jobs that no machine has started 15 minutes after their time: {{ $value }}."
-          description: "Run leasehold job list. Check the scheduler and its mail on the job's machines, and run the job's usual command. Retire a job with leasehold job forget."
-      - alert: LeaseholdJobsOverdue
-        expr: >-
-          max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1)
-          - (sum by (job) (leasehold:job_overdue) or 0 * max by (job) (leasehold_jobs_overdue)) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Scheduled jobs without a success for a period and a quarter: {{ $value }}."
-          description: "Run leasehold job list. End a forgotten pause with leasehold resume. Otherwise remove the cause and run the job's usual command again, or retire the job with leasehold job forget."
-      - alert: LeaseholdPartitionsFailing
-        # A decline ends for a few seconds when its worker tries again.
-        expr: >-
-          max by (job) (leasehold_partitions_unowned + max_over_time(leasehold_partitions_declined[2m])
-          and leasehold_raft_is_leader == 1)
-          - (sum by (job) (leasehold:group_partitions_unowned + leasehold:group_partitions_paused
-          + max_over_time(leasehold:group_partitions_declined[2m])) or 0 * max by (job) (leasehold_partitions_unowned)) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Partitions have no owner, or their work keeps failing."
-          description: "Find the group on the live page, run leasehold partitions, and read the logs of the workers. leasehold status shows whether the group is paused."
       - alert: LeaseholdLongPause
         expr: max by (job) (leasehold_long_pauses and leasehold_raft_is_leader == 1) > 0
         for: 1h
@@ -191,6 +152,8 @@ groups:
         annotations:
           summary: "Pauses without an end, or with more than a day left: {{ $value }}."
           description: "leasehold status shows their prefixes, authors and notes. End a forgotten pause with leasehold resume PREFIX."
+  - name: leasehold-certificates-and-backups
+    rules:
       - alert: LeaseholdCertificateExpires
         expr: >-
           leasehold_certificate_expiration_timestamp_seconds - time()
@@ -230,7 +193,7 @@ groups:
         annotations:
           summary: "Backups at {{ $labels.instance }} fail again and again."
           description: "The log event backup_failed shows the reason."
-  - name: leasehold-names
+  - name: leasehold-jobs
     rules:
       # Every node answers a scrape by name. These rules keep one series for each name, under the job of its cluster.
       # They bridge scrapes that fail at all nodes, which would otherwise restart the timers of the alerts.
@@ -246,6 +209,91 @@ groups:
         expr: >-
           max by (job, name) (label_replace(leasehold_job_failing
           or (last_over_time(leasehold_job_failing[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:job_paused
+        expr: >-
+          max by (job, name) (label_replace(leasehold_job_paused
+          or (last_over_time(leasehold_job_paused[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
+      - record: leasehold:job_running_seconds
+        expr: >-
+          max by (job, name) (label_replace(leasehold_job_running_seconds
+          or (last_over_time(leasehold_job_running_seconds[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
+      # These three must select the same jobs as the gauge leasehold_jobs_alerting, because the alerts without names subtract them.
+      - record: leasehold:job_alerting
+        expr: leasehold:job_missed > 0 unless leasehold:job_paused > 0
+        labels: {state: missed}
+      # A job does not count as failing while the first retry of its failure runs, however long that takes.
+      - record: leasehold:job_alerting
+        expr: leasehold:job_failing > 0 unless leasehold:job_paused > 0
+        labels: {state: failing}
+      # A pause does not explain why a run hangs, so it silences only jobs that are not running.
+      - record: leasehold:job_alerting
+        expr: >-
+          leasehold:job_overdue > 0 unless leasehold:job_missed > 0
+          unless ignoring (state) leasehold:job_alerting{state="failing"}
+          unless (leasehold:job_paused > 0 unless leasehold:job_running_seconds)
+        labels: {state: overdue}
+      # The delay outlasts a failover, and lets waiting runs start after an outage or a pause.
+      - alert: LeaseholdJobMissed
+        expr: >-
+          max by (job, name) (leasehold:job_alerting{state="missed"})
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "No machine has started the latest run of the job {{ $labels.name }}."
+          description: "If the schedule has changed, do not run the job, but follow 'Change a schedule' in the manual. Otherwise check the scheduler and its mail, and run the job's usual command, unless its work was done before a restore. Only if the job is retired, run leasehold job forget {{ $labels.name }}."
+      - alert: LeaseholdJobOverdue
+        expr: >-
+          max by (job, name) (leasehold:job_alerting{state="overdue"})
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.name }} has not succeeded for a period and a quarter."
+          description: "leasehold job list {{ $labels.name }} --wide shows whether a run hangs. If none is running, check the scheduler. If the schedule has changed, follow 'Change a schedule' in the manual."
+      - alert: LeaseholdJobFailing
+        expr: >-
+          max by (job, name) (leasehold:job_alerting{state="failing"})
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.name }} has a failure that no run has repaired."
+          description: "leasehold job list {{ $labels.name }} --wide shows the occurrence and the reason. Remove the cause, and run the job's usual command again."
+      # The next three leave out the jobs that a scrape by name has alerts for.
+      - alert: LeaseholdJobsMissed
+        expr: >-
+          max by (job) (leasehold_jobs_alerting{state="missed"} and ignoring (state) leasehold_raft_is_leader == 1)
+          - (count by (job) (leasehold:job_alerting{state="missed"}) or 0 * max by (job) (leasehold_jobs_alerting)) > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Scheduled jobs whose latest run no machine has started: {{ $value }}."
+          description: "Find the job with leasehold job list. If the schedule has changed, do not run the job, but follow 'Change a schedule' in the manual. Otherwise check the scheduler and its mail, and run the job's usual command, unless its work was done before a restore. Only if the job is retired, run leasehold job forget."
+      - alert: LeaseholdJobsOverdue
+        expr: >-
+          max by (job) (leasehold_jobs_alerting{state="overdue"} and ignoring (state) leasehold_raft_is_leader == 1)
+          - (count by (job) (leasehold:job_alerting{state="overdue"}) or 0 * max by (job) (leasehold_jobs_alerting)) > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Scheduled jobs without a success for a period and a quarter: {{ $value }}."
+          description: "leasehold job list --wide shows the job, and whether a run hangs. If none is running, check the scheduler. If the schedule has changed, follow 'Change a schedule' in the manual."
+      - alert: LeaseholdJobsFailing
+        expr: >-
+          max by (job) (leasehold_jobs_alerting{state="failing"} and ignoring (state) leasehold_raft_is_leader == 1)
+          - (count by (job) (leasehold:job_alerting{state="failing"}) or 0 * max by (job) (leasehold_jobs_alerting)) > 0
+          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Scheduled jobs with a failure that no run has repaired: {{ $value }}."
+          description: "Run leasehold job list --wide for the job, the occurrence and the reason. Remove the cause, and run the job's usual command again."
+  - name: leasehold-leases-and-partitions
+    rules:
+      # These rules work like those of the jobs above.
       - record: leasehold:lease_holders
         expr: >-
           max by (job, name) (label_replace(leasehold_lease_holders
@@ -282,33 +330,6 @@ groups:
         expr: >-
           max by (job, name) (label_replace(leasehold_group_recent_failures
           or (last_over_time(leasehold_group_recent_failures[3m]) unless on (job) leasehold_scrape_truncated), "job", "$1", "job", ".*@(.*)"))
-      # An outage has its own alert, which replaces all of these.
-      - alert: LeaseholdJobMissed
-        expr: >-
-          leasehold:job_missed > 0
-          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
-        labels: {severity: warning}
-        annotations:
-          summary: "No machine has started the job {{ $labels.name }} 15 minutes after its time."
-          description: "Check the scheduler and its mail on the job's machines, and run the job's usual command. To retire it, run leasehold job forget {{ $labels.name }}."
-      - alert: LeaseholdJobOverdue
-        expr: >-
-          leasehold:job_overdue > 0 unless leasehold:job_missed > 0
-          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The job {{ $labels.name }} has not succeeded for a period and a quarter."
-          description: "leasehold job list {{ $labels.name }} shows whether it is paused, hangs or fails. If it does none of these, check its scheduler."
-      - alert: LeaseholdJobFailing
-        expr: >-
-          leasehold:job_failing > 0
-          unless on (job) ALERTS{alertname="LeaseholdOutage", alertstate="firing"}
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The job {{ $labels.name }} has a failure that no run has repaired."
-          description: "leasehold job list {{ $labels.name }} shows the occurrence and the reason. Remove the cause, and run the job's usual command again."
       - alert: LeaseholdNoHolder
         expr: >-
           leasehold:lease_holders == 0 unless leasehold:lease_paused > 0
@@ -349,6 +370,21 @@ groups:
         annotations:
           summary: "The work of a partition of {{ $labels.name }} hangs, or has failed or expired three times in ten minutes."
           description: "leasehold partitions {{ $labels.name }} shows failing partitions, and leasehold history {{ $labels.name }}/NUMBER shows the reasons."
+      # This leaves out the groups that a scrape by name has alerts for.
+      - alert: LeaseholdPartitionsFailing
+        # A decline ends for a few seconds when its worker tries again.
+        expr: >-
+          max by (job) (leasehold_partitions_unowned + max_over_time(leasehold_partitions_declined[2m])
+          and leasehold_raft_is_leader == 1)
+          - (sum by (job) (leasehold:group_partitions_unowned + leasehold:group_partitions_paused
+          + max_over_time(leasehold:group_partitions_declined[2m])) or 0 * max by (job) (leasehold_partitions_unowned)) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partitions have no owner, or their work keeps failing."
+          description: "Find the group on the live page, run leasehold partitions, and read the logs of the workers. leasehold status shows whether the group is paused."
+  - name: leasehold-scrapes
+    rules:
       # A job stays known for an hour after its last target has vanished.
       - alert: LeaseholdScrapeFails
         expr: >-

@@ -1,8 +1,12 @@
 """What the chart renders, also the objects for cert-manager and the Prometheus operator, which no test cluster runs."""
 
 import importlib
+import json
 import os
+import pathlib
 import re
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 
@@ -114,8 +118,34 @@ def test_own_issuer_replaces_the_ca(render):
 
 def test_alerts_and_dashboard_are_those_of_the_project(render, yaml):
     objects, folder = render(EVERYTHING), TOP / "Tools/packaging/monitoring"
-    assert objects["PrometheusRule/leasehold"]["spec"] == yaml.safe_load((folder / "alerts.yml").read_text())
+    spec = objects["PrometheusRule/leasehold"]["spec"]
+    for alert in (rule for group in spec["groups"] for rule in group["rules"] if "alert" in rule):
+        del alert["labels"]["namespace"]
+    assert spec == yaml.safe_load((folder / "alerts.yml").read_text())
     assert objects["ConfigMap/leasehold-dashboard"]["data"]["leasehold.json"] == (folder / "dashboard.json").read_text()
+
+
+@pytest.mark.parametrize(
+    ("target", "labels"),
+    [
+        ('job="leasehold/team/leases"', {"job": "leasehold/team/leases", "namespace": "team"}),
+        ('job="leasehold"', {"job": "leasehold", "namespace": "leasehold-system"}),
+        ('job="no-cluster-has-targets"', {"namespace": "leasehold-system"}),
+    ],
+)
+def test_outage_has_the_namespace_of_its_cluster_or_else_of_the_release(
+    render: Callable[[str], dict[str, Any]], tmp_path: pathlib.Path, target: str, labels: dict[str, str]
+) -> None:
+    (tmp_path / "alerts.yml").write_text(json.dumps(render(EVERYTHING)["PrometheusRule/leasehold"]["spec"]))
+    expected = ",".join(f'{key}="{value}"' for key, value in labels.items())
+    check = {
+        "expr": 'count by (job, namespace) (ALERTS{alertname="LeaseholdOutage", alertstate="firing"})',
+        "eval_time": "2m",
+        "exp_samples": [{"labels": f"{{{expected}}}", "value": 1}],
+    }
+    test = {"interval": "1m", "input_series": [{"series": f"up{{{target}}}", "values": "0x2"}], "promql_expr_test": [check]}
+    (tmp_path / "test.yml").write_text(json.dumps({"rule_files": ["alerts.yml"], "tests": [test]}))
+    succeed(["promtool", "test", "rules", tmp_path / "test.yml"])
 
 
 def test_service_monitor_scrapes_all_pods_once(render):
@@ -131,7 +161,7 @@ def test_service_monitor_scrapes_by_name_only_if_names_are_given(render):
     assert len(render(EVERYTHING)["ServiceMonitor/leasehold"]["spec"]["endpoints"]) == 1
     names = re.search(r"--set '(\S+)'", example("k8s-alerts"))[1]
     nodes, by_name = render(f"{EVERYTHING},{names}")["ServiceMonitor/leasehold"]["spec"]["endpoints"]
-    assert by_name["params"] == {"jobs": ["cron/"], "leases": ["billing/leader"]}
+    assert by_name["params"] == {"jobs": ["jobs/"], "leases": ["billing/leader"]}
     assert by_name["relabelings"][0]["replacement"] == "names@" + nodes["relabelings"][0]["replacement"]
     assert by_name["tlsConfig"] == nodes["tlsConfig"] and "path" not in nodes
 

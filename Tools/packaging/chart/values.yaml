@@ -92,7 +92,7 @@ monitoring:
     # The Secret with the certificate of a client, which needs the permission read only for the names below.
     secretName: prometheus-tls
     interval: 15s
-    # Alerts by name: the prefixes of jobs, and what must always have a holder.
+    # Alerts by name: the prefixes of jobs, or "*" for all jobs, and what must always have a holder.
     names: {jobs: [], leases: [], services: [], groups: []}
     labels: {}
   # The rules cover all Leasehold clusters that a Prometheus scrapes, so enable them in only one release.

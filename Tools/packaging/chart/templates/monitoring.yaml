@@ -39,7 +39,16 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{- include "leasehold.metadata" (list $ "" .labels) | nindent 2 }}
-spec: {{- $.Files.Get "files/alerts.yml" | trim | nindent 2 }}
+{{- /*
+By default, an AlertmanagerConfig receives only the alerts with the label of its namespace, which most rules aggregate away.
+Prometheus evaluates this template for each alert: it takes the namespace in the job, or else that of the target, or else ours.
+*/}}
+{{- $namespace := printf `{{ or (reReplaceAll "^leasehold/([^/]+)/.*$|^.*$" "$1" $labels.job) $labels.namespace %q }}` $.Release.Namespace }}
+{{- $spec := $.Files.Get "files/alerts.yml" | fromYaml }}
+{{- range $spec.groups }}
+{{- range .rules }}{{ if .alert }}{{ $_ := set .labels "namespace" $namespace }}{{ end }}{{ end }}
+{{- end }}
+spec: {{- toYaml $spec | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- with .Values.monitoring.dashboard }}

@@ -55,10 +55,13 @@ class Job:
     def fire(self, home=None, **variables):
         """Runs the line as Debian's cron does. Returns the exit status, standard output and standard error."""
         command, rest = re.fullmatch(r"((?:\\.?|[^%\\])*)%?(.*)", self.text).groups()
-        text = re.sub(r"\\.|%", lambda found: {"%": "\n", "\\%": "%"}.get(found[0], found[0]), rest)
+        # In the input, a backslash escapes only a percent sign, and does not count as the beginning of a line.
+        text = re.sub(r"\\%|%", lambda found: "\n" if found[0] == "%" else "%", rest)
+        if text.rstrip("\\")[-1:] not in ("", "\n"):
+            text += "\n"
         environment = cron.ENVIRONMENT | {"HOME": str(home)} | self.variables | variables
         with tempfile.TemporaryFile() as file:
-            file.write((text.removesuffix("\n") + "\n").encode() if text else b"")
+            file.write(text.encode())
             file.seek(0)
             shell = [environment["SHELL"], "-c", re.sub(r"\\([%\\])", r"\1", command)]
             return processes.run(shell, 60, stdin=file, env=environment, cwd=environment["HOME"], errors="replace")

@@ -44,15 +44,13 @@ extension Crontab.Job {
     func refusal(_ error: CronError) -> CrontabError { CrontabError("the schedule '\(schedule)' \(error.cause)") }
 
     /// Names what keeps two lines from being one job. Nil if they differ only in their schedules.
-    func difference(from other: Self, _ variables: CrontabVariables) -> String? {
+    func difference(from other: Self) -> String? {
         if command.written != other.command.written || command.writtenInput != other.command.writtenInput {
             return "another command"
         }
         if flags != other.flags { return "other flags" }
         if user != other.user { return "another user" }
-        guard assignmentCount != other.assignmentCount else { return nil }
-        let areEqual = variables.values(after: assignmentCount) == variables.values(after: other.assignmentCount)
-        return areEqual ? nil : "other variables"
+        return variablesHash == other.variablesHash ? nil : "other variables"
     }
 }
 

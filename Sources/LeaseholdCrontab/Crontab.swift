@@ -37,6 +37,7 @@ package struct Crontab {
         let command: CronCommand
         /// How many assignments of variables precede the line.
         let assignmentCount: Int
+        let variablesHash: UInt64
     }
 
     private enum Placement {
@@ -91,14 +92,19 @@ package struct Crontab {
                 throw CrontabError("the job needs five times\(hasUsers ? ", a user" : "") and a command")
             }
             let isRoot = try host.isRoot(user)
+            // The user would become the command, and a pipeline would hide that it fails.
+            let firstWord = command.replacingEach("\t", with: " ").prefix(before: " ")
+            if !hasUsers, host.namesOnlyUser(firstWord, path: variables["PATH"] ?? "") {
+                throw CrontabError("the command begins with the user \(firstWord): add --system, or remove the user")
+            }
             guard case .once(let name, let flags) = placement else { break }
             let job = Job(
                 line: line, name: name, flags: flags, schedule: schedule, user: user,
                 shell: variables["SHELL"] ?? "/bin/sh", command: CronCommand(command),
-                assignmentCount: variables.assignmentCount)
+                assignmentCount: variables.assignmentCount, variablesHash: variables.hash)
             return try add(job, isRoot: isRoot)
         case .unknown:
-            throw CrontabError("the line is no job, variable or comment, and no valid zone, once or everywhere")
+            throw CrontabError("this is not a job, a variable or a directive: correct the line, or begin it with #")
         }
         entries.append(.copied(text))
     }
@@ -154,10 +160,13 @@ package struct Crontab {
         guard variables["LEASEHOLD_ENDPOINTS"]?.isEmpty == false else {
             throw CrontabError("a job under once needs a line LEASEHOLD_ENDPOINTS=… above it, with your nodes")
         }
+        guard ["", "0"].contains(variables["RANDOM_DELAY"] ?? "") else {
+            throw CrontabError("with cronie's RANDOM_DELAY, machines could repeat a run: set it to 0 above this job")
+        }
         let key = [UInt8](job.name.utf8)
         var (first, schedules) = jobs.removeValue(forKey: key) ?? (job, [])
         defer { jobs[key] = (first, schedules) }
-        if let difference = job.difference(from: first, variables) {
+        if let difference = job.difference(from: first) {
             throw CrontabError(
                 "line \(first.line) has the name \(job.name) too, but \(difference): make both equal, or choose two names"
             )
@@ -173,13 +182,18 @@ struct CrontabVariables {
     private var assignments: [([UInt8], [UInt8])] = []
     private var latest: [[UInt8]: String] = [:]
 
+    /// The sum of the hashes of all variables, so that two lines are compared in constant time.
+    private(set) var hash: UInt64 = 0
+
     var assignmentCount: Int { assignments.count }
 
     subscript(name: String) -> String? { latest[[UInt8](name.utf8)] }
 
     mutating func assign(_ value: String, to name: String) {
         assignments.append(([UInt8](name.utf8), [UInt8](value.utf8)))
-        latest[[UInt8](name.utf8)] = value
+        func hash(of value: String) -> UInt64 { "\(name)=\(value)".withBytes { SeededHash(seed: 0)($0) } }
+        if let previous = latest.updateValue(value, forKey: [UInt8](name.utf8)) { self.hash &-= hash(of: previous) }
+        self.hash &+= hash(of: value)
     }
 
     /// The values after the first assignments.

@@ -24,6 +24,8 @@ package protocol CrontabHost {
     func zone(named name: String) throws(CrontabError) -> ZoneRules
     /// Whether a user is root. Nil stands for the user who translates. Throws if the user does not exist.
     func isRoot(_ user: String?) throws(CrontabError) -> Bool
+    /// Whether a word is the name of a user, and of no program in the usual directories or in those of a `PATH`.
+    func namesOnlyUser(_ word: String, path: String) -> Bool
     /// Checks the words after `once` as `leasehold run` will. Returns the flags in one spelling and order.
     func readRun(_ words: [String]) throws(CrontabError) -> (name: String, flags: [String])
     func checkEndpoints(_ list: String) throws(CrontabError)

@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 
 /// A line of a source: one of crontab(5), or a directive.
 enum CrontabLine {
@@ -56,9 +57,12 @@ enum CrontabLine {
 
     private static func beginsWithSchedule(_ text: ArraySlice<UInt8>) -> Bool {
         var rest = text
-        let words = [rest.takeWord(), rest.takeWord()]
-        let areTimes = words.allSatisfy { $0.utf8.allSatisfy { $0.isDigit || "*,-/".utf8.contains($0) } }
-        return (areTimes && !rest.isEmpty && !words[0].hasPrefix("-")) || words[0].hasPrefix("@")
+        let words = (0..<3).map { _ in rest.takeWord() }
+        if words[0].hasPrefix("@") { return words[0] == "@reboot" || (try? CronSchedule(words[0])) != nil }
+        return words.allSatisfy { word in
+            word.utf8.first.map { $0.isDigit || $0 == UInt8(ascii: "*") } == true
+                && word.utf8.allSatisfy { $0.isDigit || "*,-/".utf8.contains($0) }
+        }
     }
 }
 
@@ -77,26 +81,29 @@ struct CronCommand {
         writtenInput = String(decoding: bytes.dropFirst(end), as: UTF8.self)
     }
 
-    /// What Debian's cron passes to the shell.
-    var script: String { Self.resolve(written, unescaping: "%\\") }
-
-    /// What the command reads. Cron ends it with a newline.
-    var input: String {
-        let text = Self.resolve(writtenInput.removingPrefix("%") ?? "", unescaping: "%")
-        return text.isEmpty || text.hasSuffix("\n") ? text : text + "\n"
-    }
-
-    /// Removes the backslash before some characters, and turns each other `%` into a newline.
-    private static func resolve(_ text: String, unescaping characters: String) -> String {
-        var rest = [UInt8](text.utf8)[...]
+    /// What Debian's cron passes to the shell. It removes the backslash before a `%` or a second backslash.
+    var script: String {
+        var rest = [UInt8](written.utf8)[...]
         var result: [UInt8] = []
         while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "\\"), let next = rest.popFirst() {
-                result += characters.utf8.contains(next) ? [next] : [byte, next]
-            } else {
-                result.append(byte == UInt8(ascii: "%") ? UInt8(ascii: "\n") : byte)
-            }
+            let isEscape = byte == UInt8(ascii: "\\") && "%\\".utf8.contains { $0 == rest.first }
+            result.append(isEscape ? rest.removeFirst() : byte)
         }
+        return String(decoding: result, as: UTF8.self)
+    }
+
+    /// What the command reads. Here a backslash escapes only `%`, and any other `%` is a newline. Cron ends the last line,
+    /// unless that line has only backslashes.
+    var input: String {
+        let backslash = UInt8(ascii: "\\")
+        let newline = UInt8(ascii: "\n")
+        var result: [UInt8] = []
+        for (previous, byte) in zip(writtenInput.utf8, writtenInput.utf8.dropFirst()) {
+            let isPercent = byte == UInt8(ascii: "%")
+            if isPercent, previous == backslash { result.removeLast() }
+            result.append(isPercent && previous != backslash ? newline : byte)
+        }
+        if result.last(where: { $0 != backslash }) ?? newline != newline { result.append(newline) }
         return String(decoding: result, as: UTF8.self)
     }
 }

@@ -6,9 +6,12 @@ struct ShellCommand {
     private static let keywords = ["!", "{", "if", "then", "elif", "else", "while", "until", "do"]
     /// Programs that start another one, which follows their own arguments.
     private static let launchers = [
-        "chronic", "command", "env", "exec", "flock", "ionice", "nice", "nohup", "setsid", "stdbuf", "time", "timeout",
+        "chronic", "chrt", "command", "env", "eval", "exec", "find", "flock", "ionice", "nice", "nohup", "setsid",
+        "stdbuf", "taskset", "time", "timeout",
         "xargs",
     ]
+    /// Programs whose option `-c` takes a line for a shell.
+    private static let shells = ["bash", "dash", "flock", "sh", "zsh"]
     /// Deeper brackets are read as separators, which limits the recursion.
     private static let maxDepth = 32
 
@@ -27,10 +30,14 @@ struct ShellCommand {
     /// Returns the words of each command that starts a program with one of these file names, from that program on.
     func calls(of programs: [String]) -> [[String]] {
         func names(_ word: String, _ list: [String]) -> Bool { list.contains(word.split(atLast: "/")?.after ?? word) }
-        return simpleCommands.compactMap { words in
+        return simpleCommands.flatMap { words -> [[String]] in
             let command = words.drop { Self.keywords.contains($0) || $0.contains("=") }
             let candidates = names(command.first ?? "", Self.launchers) ? command : command.prefix(1)
-            return candidates.firstIndex { names($0, programs) }.map { Array(words[$0...]) }
+            if let index = candidates.firstIndex(where: { names($0, programs) }) { return [Array(words[index...])] }
+            guard candidates.contains(where: { names($0, Self.shells) }),
+                let line = command.drop(while: { !$0.hasPrefix("-") || !$0.hasSuffix("c") }).dropFirst().first
+            else { return [] }
+            return ShellCommand(line).calls(of: programs)
         }
     }
 

@@ -11,6 +11,7 @@ final class CrontabTests: XCTestCase {
 
         func localZone() -> ZoneRules { .utc }
         func zone(named name: String) -> ZoneRules { .utc }
+        func namesOnlyUser(_ word: String, path: String) -> Bool { word == "root" }
         func checkEndpoints(_ list: String) {}
 
         func isRoot(_ user: String?) throws(CrontabError) -> Bool {
@@ -68,6 +69,16 @@ final class CrontabTests: XCTestCase {
         }
     }
 
+    func testProseBetweenADirectiveAndItsJobIsNoCommentedJob() {
+        XCTAssertEqual(read("once j\n# @ops owns this\n# 2026 - new report\n# --- * ---\n@daily a").errors, [])
+    }
+
+    func testInputIsResolvedAsByDebiansCron() {
+        for (written, input) in [(#"a\\%b"#, "'a\\%b\n'"), (#"a%\"#, "'a\n\\'"), ("a%", "'a\n'"), ("", "''")] {
+            assertContains(read("once j\n@daily cat%\(written)").script(ofJobNamed: "j") ?? "", "printf %s \(input) |")
+        }
+    }
+
     func testLinesOfOneNameGetAllItsSchedules() {
         let run = "/usr/bin/leasehold run j --schedule @daily --schedule '0 9 * * *' --zone UTC -- /bin/sh -c 'a'"
         XCTAssertEqual(
@@ -81,11 +92,12 @@ final class CrontabTests: XCTestCase {
             ("once j\n#0 9 * * * a\nonce k\n@daily a", 3, "commented out"),
             ("once j\nonce k\n@daily a", 3, "is missing"),
             ("CRON_TZ=UTC\nonce j\n@daily a", 3, "CRON_TZ"), ("zone UTC\nonce j\n@daily a", 3, "twice"),
-            ("export A=1\nonce j\n@daily a", 3, "no job, variable"), ("once j\n@reboot a", 4, "@reboot"),
+            ("export A=1\nonce j\n@daily a", 3, "not a job"), ("once j\n@reboot a", 4, "@reboot"),
             ("once j\n0/5 * * * * a", 4, "0-59/5"), ("once j\n0 9 ? * 1 a", 4, "'?'"),
             ("once j\n0 9 * * *", 4, "command"),
             ("once j\n0\u{A0}9 * * * a b", 4, "non-breaking"), ("once j\n@daily a & # b", 4, "final &"),
             ("once j\n@daily a &>/dev/null", 4, "2>&1"), ("once j\n@daily -n a", 4, "-n"),
+            ("once j\n@daily root\ta | b", 4, "--system"), ("RANDOM_DELAY=45\nonce j\n@daily a", 5, "RANDOM_DELAY"),
             ("LEASEHOLD_ENDPOINTS=\nonce j\n@daily a", 5, "LEASEHOLD_ENDPOINTS"),
             ("once j\n@daily cd /; /usr/bin/leasehold run j -- a", 4, "second one"),
             ("once j\n@daily a\nonce j\n@hourly b", 6, "another command"),
@@ -117,7 +129,7 @@ final class CrontabTests: XCTestCase {
         let refused = [
             "sudo a", "cd /; /usr/bin/sudo a", "a && su -c b", "a | doas b", "A=1 sudo a", "if a; then sudo b; fi",
             #"a "$(sudo b)""#, "a `sudo b`", "(sudo a)", "nice -n 5 sudo a", "2>log sudo a", "a > >(sudo b)",
-            "'sudo' a",
+            "'sudo' a", "sh -ec 'a; sudo b'", #"flock f -c "sudo a""#, "find . -exec sudo a {} +",
         ]
         for command in refused {
             XCTAssertEqual(read("once j\n@daily \(command)").errors.count, 1, command)

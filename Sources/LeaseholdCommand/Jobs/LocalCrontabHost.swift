@@ -57,6 +57,12 @@ struct LocalCrontabHost: CrontabHost {
         return id == 0
     }
 
+    func namesOnlyUser(_ word: String, path: String) -> Bool {
+        let directories = "\(path):/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin".split(at: ":")
+        return CurrentProcess.id(ofUser: word) != nil
+            && !directories.contains { (try? FileSystem.kind(of: "\($0)/\(word)")) == .file }
+    }
+
     func readRun(_ words: [String]) throws(CrontabError) -> (name: String, flags: [String]) {
         let names = words.compactMap { $0.removingPrefix("--")?.prefix(before: "=") }
         if let name = names.first(where: { !Self.onceFlags.contains($0) }) {

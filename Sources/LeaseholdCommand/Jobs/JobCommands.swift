@@ -84,7 +84,10 @@ private func shortTable(of jobs: [JobView], _ pauses: [Pause]) -> String {
             [job.lastSuccess?.tenure.endedAt, job.lastFailure?.tenure.endedAt]
             + (showsNextRun ? [job.nextRun?.roundedTime] : [])
         let state = job.state(failing: "failing", isPaused: !pauses.covering(job.name).isEmpty)
-        table.append([job.name, state] + times.map(minute))
+        var cells = times.map(minute)
+        // The forced run may only have announced the schedule.
+        if job.lastSuccess?.isForced == true { cells[0] += " (forced)" }
+        table.append([job.name, state] + cells)
     }
     let hasFailures = jobs.contains(where: \.isFailing)
     return table.text + (hasFailures ? "\nFor the occurrences and the reasons of the failures, add --wide.\n" : "")

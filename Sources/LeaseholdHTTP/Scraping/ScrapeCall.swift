@@ -101,7 +101,13 @@ struct ScrapeCall: HTTPCall {
         let page = response.page
         if !selection.isCoveredByAnother(prefix) {
             let jobs = page.jobs.prefix(ScrapeSelection.maxJobs - jobCount)
-            for job in jobs { results.add(job, pauses: response.pauses) }
+            // Names are sorted, so few pauses can cover a job of one page.
+            let first = jobs.first?.name ?? ""
+            let last = jobs.last?.name ?? ""
+            let pauses = response.pauses.filter {
+                first.hasPrefix($0.prefix) || (first < $0.prefix && !(last < $0.prefix))
+            }
+            for job in jobs { results.add(job, pauses: pauses) }
             jobCount += jobs.count
             if jobs.count < page.jobs.count { results.isTruncated = true }
         }

@@ -117,6 +117,8 @@ extension CronField.Kind {
         field.split(at: ",", omittingEmptySubsequences: false).map { item in
             guard let (start, step) = item.split(atLast: "/") else { return item == "?" ? "*" : item }
             guard value(of: start) != nil else { return start == "?" ? "*/\(step)" : item }
+            // Like a star, such a field fires in both copies of a repeated hour.
+            if value(of: start) == 0, !isWeek { return "*/\(step)" }
             return "\(start)-\(isWeek ? 6 : range.upperBound)/\(step)"
         }.joined(separator: ",")
     }

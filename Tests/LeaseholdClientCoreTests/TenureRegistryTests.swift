@@ -188,7 +188,7 @@ final class TenureRegistryTests: XCTestCase {
             tenure.validity.finishesInGrace = grace > 0
             _ = tenure.validity.beginWork(now: tenure.now)
             let until = tenure.details.heldUntil
-            let added = AddedTime(heldUntil: until, end: until + .seconds(3), now: tenure.now)
+            let added = AddedTime(heldUntil: until, end: until + .seconds(3), ttl: .seconds(15), now: tenure.now)
             let state = LeaseState.ending(.revoked(by: "", note: ""), until: until, addedTime: added)
             _ = client.tenures.handleChange(of: tenure.lease, to: state, &client.harness.core, now: tenure.now)
             XCTAssertTrue(tenure.validity.isStopping(now: tenure.now))

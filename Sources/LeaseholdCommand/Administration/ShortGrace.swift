@@ -29,6 +29,6 @@ package struct ShortGrace: Sendable {
         let holders = count == 1 ? "1 holder, which stops" : "\(count) holders, which stop"
         let seconds = (sufficientGrace.milliseconds + 999) / 1_000
         return "--grace \(formatDuration(grace)) adds no time for \(holders) at the next renewal and cannot save a "
-            + "record; a revocation cannot be extended, so choose \(formatDuration(.seconds(seconds))) plus the longest step from the start"
+            + "record; a grace cannot be extended later, so always choose \(formatDuration(.seconds(seconds))) plus the longest step"
     }
 }

@@ -126,7 +126,14 @@ extension Runner {
     {
         switch outcome {
         case .ended(let status): return status
-        case .cutShort(.signal): return .killed(signal: (terminationSignal ?? .terminate).number)
+        case .cutShort(.signal):
+            // The guardian has seen all processes end, so it has given no warning.
+            if run.reportedStatus != nil, plan.acquire.wantsRecord {
+                Self.warn(
+                    "the record of \(printable(lease.name)) is not saved, because a signal has arrived during the wait "
+                        + "for background processes, and may have ended them")
+            }
+            return .killed(signal: (terminationSignal ?? .terminate).number)
         case .cutShort(.limit):
             throw CommandError(
                 .maxHoldExceeded,

@@ -72,6 +72,30 @@ def test_each_job_has_its_series_once_and_its_name_stays_text(caller):
     assert scrape(caller, jobs="jobs/")[failing] == 1, "the second retry"
 
 
+def test_star_selects_all_jobs(caller: Caller) -> None:
+    fail(caller, "all/a", occurrence="1")
+    found = scrape(caller, jobs="*")
+    assert found['job_failing{name="all/a"}'] == 1
+    assert found['prefix_jobs{prefix="*"}'] == scrape(caller, jobs="")['prefix_jobs{prefix=""}']
+
+
+def test_job_reports_its_run_its_pause_and_its_last_success(cluster: DeclaredCluster, caller: Caller) -> None:
+    def series() -> list[int | None]:
+        found = scrape(caller, jobs="timed/")
+        return [
+            found.get(f'job_{each}{{name="timed/a"}}') for each in ("running_seconds", "paused", "last_success_timestamp_seconds")
+        ]
+
+    began = time.time()
+    claim = caller.post("acquire", name="timed/a", ttl="1m", occurrence="1", period="1d")["claim"]
+    running, paused, succeeded_at = series()
+    assert 0 <= running <= time.time() - began + 1 and (paused, succeeded_at) == (0, None)
+    cluster.line.value(None, "pause", "timed/")
+    caller.post("release", name="timed/a", claim=claim, succeeded=True)
+    running, paused, succeeded_at = series()
+    assert began - 1 <= succeeded_at <= time.time() + 1 and (running, paused) == (None, 1)
+
+
 def test_lease_counts_only_failed_and_expired_tenures(cluster, caller):
     assert scrape(caller, leases="leader", services="leader")['lease_holders{name="leader"}'] == 0
     fail(caller, "leader")
@@ -106,7 +130,14 @@ def test_scrape_is_refused_as_a_whole(cluster, tmp_path):
     _, secret = new_credential(cluster.line, "client/reader")
     cluster.line.value(None, "rule", "add", "client/reader", "read", "a/")
     reader = Caller(cluster.leader().http_address, tls=tmp_path, credential=secret)
-    for query, status in [("leases=a/1&jobs=a/", 200), ("leases=a/1&leases=b", 403), ("jobs=", 403), ("", 400), ("leases=", 400)]:
+    for query, status in [
+        ("leases=a/1&jobs=a/", 200),
+        ("leases=a/1&leases=b", 403),
+        ("jobs=", 403),
+        ("jobs=*", 403),
+        ("", 400),
+        ("leases=", 400),
+    ]:
         assert reader.ask("GET", API + "metrics?" + query)[0] == status, query
 
 
@@ -172,12 +203,12 @@ def test_prometheus_names_what_has_stopped(stage):
     cluster.start()
     caller, line = follower_of(cluster), cluster.line
     line.value(None, "rule", "add", "client/prometheus", "read")
-    missed = {"name": "cron/missed", "ttl": "1m", "occurrence": "1", "period": "1d"}
+    missed = {"name": "jobs/missed", "ttl": "1m", "occurrence": "1", "period": "1d"}
     claim = caller.ask("POST", API + "acquire", missed, Leasehold_Next_Run="0ms")[1]["claim"]
     began = time.monotonic()
-    caller.post("release", name="cron/missed", claim=claim, succeeded=True)
-    caller.post("acquire", name="cron/hung", ttl="1h", occurrence="1", period="1m")
-    for name in ("cron/a", "cron/b", "other/a"):
+    caller.post("release", name="jobs/missed", claim=claim, succeeded=True)
+    caller.post("acquire", name="jobs/hung", ttl="1h", occurrence="1", period="1m")
+    for name in ("jobs/a", "jobs/b", "other/a"):
         fail(caller, name, occurrence="1", period="1d")
     register(caller, "orders", 2, owned=[0])
     for _ in range(3):
@@ -187,7 +218,7 @@ def test_prometheus_names_what_has_stopped(stage):
     for name in ("billing/crashing", "billing/healthy"):
         caller.post("acquire", name=name, ttl="1h")
     line.value(None, "pause", "paused/")
-    names = example("prometheus-names").replace("[cron/]", "[cron/, typo/]").replace("[orders]", "[orders, paused/group]")
+    names = example("prometheus-names").replace("[jobs/]", "[jobs/, typo/]").replace("[orders]", "[orders, paused/group]")
     names = names.replace("[billing/leader]", "[billing/leader, billing/crashing, billing/healthy, paused/leader]")
     refused = example("prometheus-names").replace("names@", "refused@").replace("[orders]", '[""]')
     query = start_prometheus(
@@ -205,11 +236,11 @@ def test_prometheus_names_what_has_stopped(stage):
     lasting = [("NoHolder", "billing/leader"), ("NoHolder", "services/api"), ("GroupUnowned", "orders")]
     lasting += [("LongPause", ""), ("PrefixEmpty", "typo/"), ("ScrapeFails", "")]
     expect(at_once + lasting, 240)
-    lasting += [("JobFailing", "cron/a"), ("JobFailing", "cron/b"), ("JobsFailing", ""), ("JobOverdue", "cron/hung")]
+    lasting += [("JobFailing", "jobs/a"), ("JobFailing", "jobs/b"), ("JobsFailing", ""), ("JobOverdue", "jobs/hung")]
     expect(at_once + lasting, 480)
     for panel in json.loads((FILES / "dashboard.json").read_text())["panels"]:
         for expression in (target["expr"] for target in panel["targets"] if re.match("leasehold:(?!job_missed)", target["expr"])):
             assert query(expression.replace("$job", "leasehold")), f"no data for {expression}"
-    expect([*lasting, ("JobMissed", "cron/missed")], 1000)
+    expect([*lasting, ("JobMissed", "jobs/missed")], 1120)
     cluster.destroy()
-    expect([("Outage", "")], 1200)
+    expect([("Outage", "")], 1320)

@@ -33,7 +33,7 @@ WITH_DEV = {
     "history": r"\d +released",
     "check": "current +yes",
     "partitions": "4 partitions, 1 worker",
-    "job list": "jobs/report +24h",
+    "job list": "jobs/report +ok",
     "job forget": "forgot the job",
     "service register": "upgrading",
     "service members": "10.0.0.7:80",

@@ -60,7 +60,7 @@ def test_job_must_be_forgotten_only_if_its_next_run_has_the_name_of_its_last_suc
     kept, forgotten = f"{zone}/kept", f"{zone}/forgotten"
     for job in (kept, forgotten):
         assert fire(line, job, ["--once-for", date_in_utc], f"2021-02-01 {at}:01", zone)
-    assert ("for 2021-02-02" in line.table("job", "list", kept)) == is_skipped
+    assert ("for 2021-02-02" in line.table("job", "list", kept, "--wide")) == is_skipped
     assert fire(line, kept, flags, f"2021-02-02 {at}:01", zone) == (None if is_skipped else "2021-02-02")
 
     line.value(None, "job", "forget", forgotten)

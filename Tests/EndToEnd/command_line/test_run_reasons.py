@@ -55,7 +55,7 @@ def test_failed_job_has_its_reason_everywhere(cluster, line, name, words, status
     (job,) = line.value(None, "job", "list", name)
     assert (job["unrepaired"], job["last_failure"]["failure_reason"]) == (["Q4"], reason)
     assert f"failed ({reason})" in line.table("history", name)
-    assert reason in line.table("job", "list", name)
+    assert reason in line.table("job", "list", name, "--wide")
 
     def audited():
         lines = map(json.loads, pathlib.Path(cluster.directory, "audit").read_text().split("\n")[:-1])
@@ -104,7 +104,12 @@ def test_running_job_and_its_revocation(stage, line, name):
     assert (holder["occurrence"], holder["revocation"]) == ("Q4", None)
     assert (job["running"]["holder"], job["running"]["granted_at_ms"]) == ("worker", holder["granted_at_ms"])
     assert line.value(None, "list", name)[0]["holders"][0]["granted_at_ms"] == holder["granted_at_ms"]
-    for command, text in [("get", "since"), ("list", "held for"), ("history", "still held"), ("job list", "running since")]:
+    for command, text in [
+        ("get", "since"),
+        ("list", "held for"),
+        ("history", "still held"),
+        ("job list --wide", "running since"),
+    ]:
         assert text in line.table(*command.split(), name).lower()
 
     line.table("revoke", name, "--note", "INC-12")

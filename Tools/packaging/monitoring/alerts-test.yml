@@ -350,16 +350,16 @@ tests:
       - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="missed"}', values: 0 1 1 0x6 1x10}
       - {series: 'leasehold_job_missed{job="names@leasehold", name="a"}', values: 0 1 1 0x6 1x10}
     promql_expr_test:
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 2m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 3m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 11m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 12m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="a"}', value: 1}
@@ -384,18 +384,18 @@ tests:
       - {series: 'leasehold_job_paused{job="names@leasehold", name="broken"}', values: 1x19 0x20}
       - {series: 'leasehold_job_failing{job="names@leasehold", name="broken"}', values: 1x40}
     promql_expr_test:
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 19m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 21m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 24m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="lost"}', value: 1}
           - {labels: '{alertname="LeaseholdJobsMissed", job="leasehold-unnamed"}', value: 1}
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 25m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="lost"}', value: 1}
@@ -414,7 +414,7 @@ tests:
       - {series: 'leasehold_job_failing{job="names@leasehold", name="a"}', values: 1x20}
       - {series: 'leasehold_job_overdue{job="names@leasehold", name="a"}', values: 0 1x19}
     promql_expr_test:
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobFailing", job="leasehold", name="a"}', value: 1}
@@ -433,15 +433,15 @@ tests:
       - {series: 'leasehold_job_paused{job="names@leasehold", name="a"}', values: 0x6 1x13}
       - {series: 'leasehold_job_failing{job="names@leasehold", name="a"}', values: 0x11 1x8}
     promql_expr_test:
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 9m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobOverdue", job="leasehold", name="a"}', value: 1}
           - {labels: '{alertname="LeaseholdJobsOverdue", job="leasehold-unnamed"}', value: 1}
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobOverdue", job="leasehold", name="a"}', value: 1}
@@ -459,13 +459,13 @@ tests:
       - {series: 'leasehold_jobs_alerting{job="leasehold-unnamed", state="missed"}', values: 0x2 1x17}
       - {series: 'leasehold_job_missed{job="names@leasehold", name="a"}', values: 0x2 1x17}
     promql_expr_test:
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 9m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 11m
         exp_samples: []
-      - expr: count by (alertname, job, name) (ALERTS{alertname=~"LeaseholdJob.*", alertstate="firing"})
+      - expr: count by (alertname, job, name) (ALERTS{alertname=~".*Job.*", alertstate="firing"})
         eval_time: 13m
         exp_samples:
           - {labels: '{alertname="LeaseholdJobMissed", job="leasehold", name="a"}', value: 1}

@@ -288,24 +288,27 @@ def test_asterisk_is_refused_unless_a_name_has_it(line, prefix):
 
 
 def test_job_with_further_locks_finishes_in_the_procedure_of_the_manual(stage, line):
-    *stop, resume = example("pause-after-work").splitlines()
+    *stop, resume = example("pause-leases").splitlines()
     go = pathlib.Path(stage.directory, "go")
     work = f'until [ -e {go} ]; do sleep 0.1; done; "$0" run billing/accounts/7 -- true'
-    job = start(line, "run", "billing/jobs/invoices", "--once-for", "Q4", "--", "sh", "-c", work, line.binary)
-    await_holder(line, "billing/jobs/invoices")
+    job = start(line, "run", "jobs/invoices", "--once-for", "Q4", "--", "sh", "-c", work, line.binary)
+    await_holder(line, "jobs/invoices")
+    line.value(None, "acquire", "billing/leader", "--ttl", "1h")
 
     def follow(script):
         words = ["bash", "-ec", f'leasehold() {{ "$0" "$@"; }}\n{script}', line.binary]
         return processes.start(words, env=line.environment)
 
     operator = follow("\n".join(stop))
-    wait_for(lambda: prefixes(line.value(None, "get", "billing/jobs/invoices")), 30, "the first pause", interval=0.1)
+    wait_for(lambda: prefixes(line.value(None, "get", "jobs/invoices")), 30, "the first pause", interval=0.1)
     assert operator.poll() is None
     go.touch()
     assert (job.wait(30), operator.wait(30)) == (0, 0)
     line.failure(75, "paused", "acquire", "billing/accounts/7", keys=PAUSE)
+    assert line.value(None, "job", "list", "jobs/invoices")[0]["done"] == ["Q4"]
+    assert line.value(None, "get", "billing/leader")["holders"][0]["revocation"]["note"] == "database upgrade"
     assert follow(resume).wait(30) == 0
-    assert prefixes(line.value(None, "get", "billing/jobs/invoices")) == []
+    assert prefixes(line.value(None, "get", "jobs/invoices")) == []
 
 
 def test_group_without_workers_shows_its_pause(line, prefix):

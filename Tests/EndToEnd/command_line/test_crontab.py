@@ -4,14 +4,17 @@ import os
 import pathlib
 import random
 import re
+import time
 
 import pytest
 
 from harness import processes
 from harness.cluster import Cluster
+from harness.command_line import CommandLine
 from harness.cron import Machine, build_step_clock, clock_at
 from harness.crontabs import ZONE, Comparison, adapted, draw_command, jobs_of, local_second, write_program
 from harness.examples import example
+from harness.stage import Stage
 
 REFUSED = "ERROR: leasehold crontab has failed, so this is no crontab\n"
 HEADER = f"zone {ZONE}\nLEASEHOLD_ENDPOINTS=localhost\n"
@@ -195,7 +198,36 @@ def test_commands_of_the_manual_retry_backfill_and_force_a_run(home, stage, clus
     script = (home / "retry.sh").read_text()
     assert run(re.sub(r"--schedule .* --zone \S+", "--once-for 2026-12-28T09:00Z", script)) == [today, "2026-12-28T09:00Z"]
     assert run(script.replace("--zone", "--force --zone"))[2:] == [today]
-    assert re.search(r"\njobs/report +24h +ok .*\(forced\) .*\(failed.*\)", line.table("job", "list", "jobs/"))
+    assert re.search(r"\njobs/report +24h +ok .*\(forced\) .*\(failed.*\)", line.table("job", "list", "jobs/report", "--wide"))
+
+
+def test_announcement_moves_the_next_run_and_clears_a_failure_without_doing_the_work(
+    home: pathlib.Path, stage: Stage, cluster: Cluster, line: CommandLine
+) -> None:
+    def announce(source: str) -> None:
+        translated(home, source)
+        assert shell(home, example("job-announce").replace("jobs/report", "moved"), **clock) == (0, "", "")
+
+    def state() -> tuple[int, bool, bool]:
+        """The hours until the next run, and whether the job is failing or missed."""
+        (job,) = line.value(None, "job", "list", "moved")
+        return round((job["next_run_at_ms"] / 1000 - time.time()) / 3600), job["failing"], job["missed"]
+
+    old = f"zone {ZONE}\nLEASEHOLD_ENDPOINTS={cluster.endpoints}\nonce moved\n0 9 * * *  echo $LEASE_OCCURRENCE >>runs; false\n"
+    new = old.replace("0 9", "0 14")
+    step_clock = build_step_clock(stage)
+    clock = clock_at(step_clock, local_second("2026-12-29T07:00"))
+    announce(old)
+    assert state() == (2, False, False), "a new job"
+    clock = clock_at(step_clock, local_second("2026-12-29T09:00:01"))
+    assert jobs_of(translated(home, old))[0].fire(home, **clock)[0] == 1
+    assert state() == (24, True, False)
+    clock = clock_at(step_clock, local_second("2026-12-29T15:00"))
+    announce(new)
+    assert state() == (23, False, False)
+    clock = clock_at(step_clock, local_second("2026-12-30T14:00:01"))
+    assert jobs_of(translated(home, new))[0].fire(home, **clock)[0] == 1
+    assert [run[:13] for run in (home / "runs").read_text().split()] == ["2026-12-29T09", "2026-12-30T14"]
 
 
 @pytest.mark.parametrize("program", ["/bin/sh", "/bin/bash"])

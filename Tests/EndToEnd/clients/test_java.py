@@ -15,7 +15,7 @@ from harness.timing import avoid_midnight, wait_for
 pytestmark = pytest.mark.nightly
 
 EXAMPLE = TOP / "Tools/examples/java/LeaseholdRun.java"
-LEASE, JOB = "workers/newsletter", "reports/sales"
+LEASE, JOB = "workers/newsletter", "jobs/sales"
 LEADING = r"leading with token (\d+)\n"
 #: Variants of the job, by the name of their class. Each has these statements after its work.
 ENDINGS = {

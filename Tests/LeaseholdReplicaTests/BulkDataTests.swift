@@ -13,7 +13,7 @@ final class BulkDataTests: XCTestCase {
         follower.node.client = follower.connection
         var buffer: [UInt8] = [0, 0, 8, 0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0, 0, 0]
         for _ in 0..<reads {
-            follower.node.now.monotonic = follower.node.now.monotonic + interval
+            follower.node.time += UInt64(interval.rawValue)
             buffer += [UInt8](repeating: 0, count: byteCount)
             let consumed = follower.node.replica.received(
                 follower.connection, buffer.span.bytes, now: follower.node.now)

@@ -186,7 +186,9 @@ final class DispatcherTests: XCTestCase {
             let line = try XCTUnwrap(lines.last { $0.contains("leasehold \(name)") })
             let words = Self.words(line.split(separator: #/ [&>] /#).map(String.init)[0])
             // The other lines prepare or clean up the example.
-            assertAll(lines) { ["umask 077", "kill $!"].contains($0) || $0.contains(#/^(\w+=\$\()?leasehold /#) }
+            assertAll(lines) {
+                ["umask 077", "kill $!"].contains($0) || $0.contains(#/^((\w+=\$\()?leasehold|printf) /#)
+            }
             XCTAssertEqual(words.first, "leasehold")
             guard case .run(let found, _) = try Dispatcher().parse(Array(words.dropFirst())) else {
                 XCTFail("the example asks for help")

@@ -37,8 +37,9 @@ final class ConnectionTests: XCTestCase {
 
     func testPathIsUnhealthyUntilADamagedLengthHasEndedItsConnection() throws {
         let (world, leader, follower) = world(21)
+        // The first connection between two nodes serves their discovery, and the last one Raft.
         let link = try XCTUnwrap(
-            world.network.links.firstIndex {
+            world.network.links.lastIndex {
                 $0.sides.allSatisfy(\.isOpen)
                     && $0.sides.map(\.process) == [follower.processIndex, leader.processIndex]
             })
@@ -53,7 +54,7 @@ final class ConnectionTests: XCTestCase {
         XCTAssertTrue(world.clusterHealth.isFlawless)
     }
 
-    func testPathIsHealthyAfterTheTimeoutOfAFrameEvenIfDamageIsUnnoticed() {
+    func testPathIsHealthyAfterTheTimeoutOfAProbeEvenIfDamageIsUnnoticed() {
         let (world, _, _) = world(21)
         for link in world.network.links.indices {
             world.network.recordDamage(on: link, toward: 1, arrival: world.now, now: world.now)

@@ -42,11 +42,11 @@ extension Subcommand {
 
     /// The entries of the short help, which must fit on one screen.
     static let everyday: [(word: String, summary: String)] =
-        [Subcommand.dev, .run, .crontab, .acquire, .release, .get, .list, .history, .revoke, .pause, .status, .serve]
+        [Subcommand.dev, .run, .acquire, .release, .get, .list, .history, .revoke, .pause, .status, .serve]
         .map { (word: $0.name, summary: $0.summary) } + everydayGroups
 
     private static let everydayGroups: [(word: String, summary: String)] = [
-        ("job", "List and forget scheduled jobs."),
+        ("job", "List and forget scheduled jobs. For cron, see leasehold crontab."),
         ("service", "Register and list the members of a service."),
         ("record", "Read and write the data that a holder leaves to the next one."),
         ("node", "List, probe and replace the nodes of a cluster."),

@@ -15,5 +15,5 @@ const size_t leasehold_page_size = sizeof page;
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
     "script-src 'sha256-z7X6HvpYvEM18tFk1ESLx5/rB12/zdVTXFie9H14ivE='; "
-    "style-src 'sha256-3YFwZa4BmY+ikDtuU5PakofNmRtuwWozCBfOm9yD+K8='; "
+    "style-src 'sha256-dqzxtVyhbs6FC+psOOPD0K9bjG+N6NAq4CwwJHOKzWE='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

@@ -14,8 +14,7 @@ def cluster(module_stage):
 
 
 @pytest.mark.parametrize(
-    ("trap", "result"),
-    [("exit 0", "has finished"), ("exit 3", "has exited with status 3"), ("-", "was killed by SIGTERM")],
+    ("trap", "result"), [("exit 0", "has finished"), ("exit 3", "has exited with status 3"), ("-", "was killed by SIGTERM")]
 )
 def test_report_of_a_revocation_says_how_the_command_has_ended(line, tmp_path, trap, result):
     runner = start(line, tmp_path, "--ttl", "4s", script=f"trap '{trap}' TERM; echo started; {WAIT}")

@@ -111,7 +111,8 @@ def test_nothing_is_saved_if_the_supervisor_reaches_the_guardian_last(line, tmp_
 
 def test_sleep_that_a_stopped_helper_leaves_behind_does_not_keep_a_log_open(line, tmp_path):
     helper = f"(sleep 600 & echo $$ >&3; {WAIT}) &"
-    runner, name = stop_command(line, tmp_path, "signal", *LONG_GRACE, script=f"exec 3>&1 > >(cat > log); {SAVE_AT_TERM}; {helper} wait")
+    script = f"exec 3>&1 > >(cat > log); {SAVE_AT_TERM}; {helper} wait"
+    runner, name = stop_command(line, tmp_path, "signal", *LONG_GRACE, script=script)
     (tmp_path / "finish").touch()
     assert runner.wait(30) == 0
     assert record_of(line, name) == "new"

@@ -83,6 +83,7 @@ WITHOUT_OWN_KEYS = {
     "serve",
     "gateway",
     "completion",
+    "crontab",
     "settings list",
     "settings set",
     "node promote",

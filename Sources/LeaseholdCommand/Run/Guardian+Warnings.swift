@@ -18,6 +18,8 @@ extension Guardian {
         if let stoppedProcesses, !stoppedProcesses.isEmpty {
             let reason =
                 switch state.causeOfShortWait {
+                case .lease where state.isRevoked && status == .exited(0):
+                    ", because the lease was revoked, which leaves them only the --grace of leasehold run"
                 case .lease, .revocation: ", because the lease was lost or revoked"
                 case .stop where state.cutoff == .limit:
                     plan.isJob ? ", because one period of the job has passed" : ", because the grace period was over"
@@ -51,8 +53,8 @@ extension Guardian {
         let names = printable(spared.signalledNames.joined(separator: ", "))
         Runner.warn(
             "the record of \(lease) is not saved, because its command has left \(names) running, which did not finish "
-                + "in time; let the command wait for such a process, or add --kill-background if it is "
-                + "not part of the work")
+                + "within half of --grace; raise --grace, or let the command stop such a process or wait for it. "
+                + "--kill-background saves the record anyway, even if it cuts off work")
         if hasForwardedTerminate { Runner.warn(Self.wrapperAdvice) }
     }
 

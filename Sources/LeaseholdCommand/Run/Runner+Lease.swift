@@ -124,6 +124,9 @@ extension Runner {
     borrowing func exitStatus(for outcome: RunnerState.Outcome, of run: RunnerState, lease: HeldLease)
         throws(CommandError) -> ExitStatus
     {
+        if case .leaseLost = outcome, run.reportedStatus == .exited(0), plan.acquire.wantsRecord {
+            Self.warn("the record of \(printable(lease.name)) is not saved, because its lease was lost or revoked")
+        }
         switch outcome {
         case .ended(let status): return status
         case .cutShort(.signal):

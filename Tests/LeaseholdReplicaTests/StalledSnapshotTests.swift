@@ -31,6 +31,24 @@ final class StalledSnapshotTests: XCTestCase {
         XCTAssertEqual(follower.node.replica.violations(), [])
     }
 
+    /// On a slow link, a chunk takes longer than the election timeout, and the heartbeats wait behind it.
+    func testChunkCountsAfterTheElectionTimeout() throws {
+        var follower = try ScriptedFollower()
+        let old = follower.node.replica.raft.membership
+        let joint = Membership(
+            clusterID: old.clusterID, members: old.members, voters: [NodeID(1), NodeID(2)], outgoing: [NodeID(1)])
+        follower.send(try XCTUnwrap(joint), isCommitted: false)
+        for start in stride(from: 0, to: follower.bytes.count, by: 500) {
+            follower.sendHeartbeat()
+            follower.runSeconds(5, leading: false)
+            XCTAssertNil(follower.node.replica.raft.leader)
+            follower.send(start..<min(start + 500, follower.bytes.count))
+        }
+        follower.runSeconds(1, leading: true)
+        XCTAssertEqual(follower.node.replica.appliedIndex, follower.snapshot.index)
+        XCTAssertEqual(follower.node.replica.violations(), [])
+    }
+
     func testStalledSnapshotIsAbandonedAfterATimeout() throws {
         var follower = try followerWithPartialSnapshot()
         let applied = follower.node.replica.appliedIndex

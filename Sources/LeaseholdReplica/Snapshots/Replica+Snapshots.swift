@@ -55,10 +55,10 @@ extension Replica {
         guard received.term == raft.term else { return }
         switch received.content {
         case .chunk(let offset, let bytes):
-            // Only from the current leader, the only node that receives the result.
-            guard raft.leader == sender.node, sender.node != configuration.id, !raft.isRemoved(sender.node) else {
-                return
-            }
+            // Only from the leader of this term. On a slow link, its heartbeats wait behind the chunk for longer than
+            // the election timeout, so this node may have forgotten it. That is safe: a snapshot is committed.
+            let isFromLeader = raft.leader == sender.node || raft.leader == nil
+            guard isFromLeader, sender.node != configuration.id, !raft.isRemoved(sender.node) else { return }
             var reply = SnapshotReply.refused
             do throws(IncomingSnapshot.LoadError) {
                 reply = try snapshots.receiveChunk(

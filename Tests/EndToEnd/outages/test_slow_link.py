@@ -63,14 +63,14 @@ def test_snapshot_arrives_in_small_packets_over_a_very_slow_link(stage, lan):
     leader = cluster.leader()
     node = next(node for node in cluster.running if node is not leader)
     node.kill()
-    # Each read is then one packet of about 500 bytes, and a chunk of the snapshot takes 5 s.
+    # Each read is then one packet of about 500 bytes, and a chunk of the snapshot takes several election timeouts.
     port = f"port{lan.machines.index(node.machine)}"
     node.machine.configure("ip", "link", "set", "lan", "mtu", "576")
-    network.configure("tc", "qdisc", "add", "dev", port, "root", "tbf", "rate", "128kbit", "burst", "640", "latency", "5s")
+    network.configure("tc", "qdisc", "add", "dev", port, "root", "tbf", "rate", "256kbit", "burst", "640", "latency", "100ms")
     fill(cluster, 50)
     client = cluster.client()
     claim, _, _ = client.acquire("written", 3600)
-    # The link would need over 20 minutes for this log.
+    # The link would need over 10 minutes for this log.
     for _ in range(5_000):
         client.update(claim, "written", VALUE)
     node.start()

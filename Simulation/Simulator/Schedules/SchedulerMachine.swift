@@ -140,7 +140,10 @@ final class SchedulerMachine: CoreProcess {
             switch step {
             case .acquiring(handle):
                 run.answeredAt = world.trueSecond
-                if case .done = result { run.wasAnswered = true }
+                switch result {
+                case .done, .notDone(.declined(.paused)): run.wasAnswered = true
+                case .notDone, .unknown: break
+                }
                 if case .done(.acquired(let acquired)) = result, case .holding(let token, _) = acquired.status {
                     run.token = token
                     run.grantedAt = world.trueSecond

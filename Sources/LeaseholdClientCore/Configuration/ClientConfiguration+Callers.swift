@@ -10,6 +10,7 @@ extension ClientConfiguration {
         configuration.hasDefaultEndpoints = areDefault
         configuration.connectsEagerly = connectsEagerly
         configuration.keepsSpareConnection = usesTLS
+        configuration.sendsEarlyAttempts = true
         configuration.failsWhenRefused = true
         configuration.surveysEndpoints = true
         return configuration

@@ -48,6 +48,8 @@ package struct ClientConfiguration: Sendable {
     /// Keeps a connection to a second node while there are leases. After a failure of its node, the first renewal
     /// then needs no new connection, which takes long with TLS.
     package var keepsSpareConnection = false
+    /// Whether a caller's request also goes to a second node after a short silence. A gateway leaves that to its callers.
+    package var sendsEarlyAttempts = false
     /// Whether requests fail before their timeout if all endpoints refuse the client's settings. Only requests that
     /// cannot have taken effect fail, and renewals and releases are still retried. If the refusal is about a wrong
     /// port, requests fail early even without this setting.

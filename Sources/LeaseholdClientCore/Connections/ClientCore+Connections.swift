@@ -81,6 +81,7 @@ extension ClientCore {
         }
         // A node that reports its own successor is running, and answers its requests itself.
         if let deposed = connections.leadership.deposedLeader(since: before), deposed != endpoint {
+            connections.recordDeposedLeader(deposed, now: context.now)
             retryRequests(sentToFormerLeader: deposed)
         }
     }

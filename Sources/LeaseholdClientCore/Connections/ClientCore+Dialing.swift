@@ -11,6 +11,7 @@ import LeaseholdBase
 /// | to the leader | The ``LeaderDemand`` wants one. The paragraph below lists its reasons. |
 /// | to further nodes | The client wants the leader, but knows none, or its dial is slow or has failed. It asks the others. |
 /// | a spare one | The client has leases and ``ClientConfiguration/keepsSpareConnection``, as with TLS. |
+/// | to a second node | A caller waits, and the only connected node does not answer a ping (``EarlyAttemptPlan``). |
 /// | to a pinned endpoint | A request asks one particular node for its status or its snapshot. |
 /// | for watches | The ``WatchTable`` has chosen a node that is not connected. That table dials it. |
 /// | probes | Before the first acquire, the ``ClusterSurvey`` asks each address for its cluster. They end with the hello. |

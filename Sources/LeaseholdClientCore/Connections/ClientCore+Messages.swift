@@ -101,6 +101,7 @@ extension ClientCore {
         identity = welcome.identity
         cluster.apply(welcome)
         handleLeaderReport(welcome.leader, from: endpoint)
+        if configuration.sendsEarlyAttempts { sendAwaitedEarlyAttempts() }
     }
 
     private mutating func handlePong(_ pong: Pong, from endpoint: EndpointIndex) {

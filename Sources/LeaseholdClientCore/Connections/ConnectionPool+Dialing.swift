@@ -87,6 +87,15 @@ extension ConnectionPool {
         dial(best, &context)
     }
 
+    /// Dials a random node for an early attempt, unless a dial is pending. So the clients of a dead node spread out.
+    mutating func dialSecondNode(_ context: inout ClientContext) {
+        let idle = indices.filter(isIdle)
+        guard !isConnecting, !idle.isEmpty else { return }
+        context.marks.hit(.secondNodeDialed)
+        dialPlan.searchPosition = idle[context.random.integer(in: 0...idle.count - 1)].rawValue
+        dialNext(&context)
+    }
+
     /// The lowest rank is dialed first. An address that has failed less often is faster. A discovered address may be out of
     /// reach for the client of a load balancer.
     private func dialRank(_ index: EndpointIndex) -> (Int, Int) {

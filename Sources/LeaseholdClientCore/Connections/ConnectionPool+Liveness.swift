@@ -18,12 +18,26 @@ extension ConnectionPool {
         endpoints[index].lastAnsweredAt > time
     }
 
+    /// Whether a node has left a ping unanswered for a time, and no other connected node could announce a new leader.
+    func isOnlyConnectionSilent(_ index: EndpointIndex, for duration: Nanoseconds, now: MonotonicTime) -> Bool {
+        let hasOtherNode = indices.contains { $0 != index && isOpen($0) && silence(of: $0, now: now) < duration }
+        return !hasOtherNode && silence(of: index, now: now) >= duration
+    }
+
+    /// For how long a node has answered nothing since a ping.
+    private func silence(of index: EndpointIndex, now: MonotonicTime) -> Nanoseconds {
+        guard let ping = endpoints[index].ping, !hasAnswered(index, after: ping.sentAt) else { return .zero }
+        return now - ping.sentAt
+    }
+
     // MARK: Pings
 
     /// Sends a ping, unless one is pending. The answer shows that the connection works, and reports the leader.
     /// - Parameter shortestTTL: While leases exist, a dead connection has to be replaced in time to renew them (trap 62).
+    /// - Parameter countingFrom: When the timeout of the ping begins, if that is later than now.
     mutating func ping(
-        _ index: EndpointIndex, shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext
+        _ index: EndpointIndex, shortestTTL: @autoclosure () -> Nanoseconds?, countingFrom: MonotonicTime? = nil,
+        _ context: inout ClientContext
     ) {
         guard endpoints[index].canPing else { return }
         var timeout = longestPingTimeout
@@ -35,7 +49,7 @@ extension ConnectionPool {
         Ping(correlation: CorrelationID(correlation)).encodeFrame(into: &context.outgoing)
         queueSend(from: start, to: index, &context)
         let ping = PooledEndpoint.PendingPing(
-            correlation: correlation, sentAt: context.now, expiresAt: context.now + timeout)
+            correlation: correlation, sentAt: context.now, expiresAt: (countingFrom ?? context.now) + timeout)
         endpoints[index].recordPing(ping)
     }
 

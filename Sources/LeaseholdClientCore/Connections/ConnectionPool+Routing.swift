@@ -46,7 +46,8 @@ struct RouteHistory: Sendable {
 /// 4. The request goes to a follower that can forward it. A client that prefers the leader first waits a moment for its
 ///    connection to the leader. A stale read is not forwarded, but a redirect turns it into a request for the leader.
 /// 5. A stale read, or an urgent command, goes to any node that has answered since the last timeout. That node may know the
-///    leader sooner than a ping would show. With more than 64 requests, managed renewals are the only such commands.
+///    leader sooner than a ping would show. With more than 64 requests, managed renewals are the only such commands. A
+///    former leader may be dead, so it is the last choice until it has answered again.
 ///
 /// Otherwise the request waits, and `ClientCore+Dialing.swift` looks for a better node.
 ///
@@ -77,6 +78,17 @@ extension ConnectionPool {
         let isAmongFew = query.isManagedRenewal || query.pendingRequestCount <= ClientLimits.leaderlessRequests
         guard isStaleRead || (query.isUrgent && isAmongFew) else { return nil }
         return responsiveEndpoint(from: query.attemptNumber).flatMap { route(to: $0, isForwarded: mayForward) }
+    }
+
+    /// Returns the way for an early attempt, which leads to another node than the first attempt. Nil if there is none.
+    func route(for query: RouteQuery, avoiding first: EndpointIndex, now: MonotonicTime) -> Route? {
+        // A node can have several addresses.
+        func isOther(_ index: EndpointIndex) -> Bool { endpoints[index].node != endpoints[first].node }
+        if let leader = directLeader(now: now), isOther(leader) { return route(to: leader, isForwarded: false) }
+        let isStaleRead = query.target == .anyNode
+        guard isStaleRead || query.isForwardable else { return nil }
+        let follower = indices.first { isOther($0) && canForward($0, now: now) }
+        return follower.flatMap { route(to: $0, isForwarded: !isStaleRead) }
     }
 
     private func route(to index: EndpointIndex, isForwarded: Bool) -> Route? {
@@ -119,7 +131,8 @@ extension ConnectionPool {
     }
 
     private func responsiveEndpoint(from position: Int) -> EndpointIndex? {
-        (0..<count).lazy.map { endpoint(wrapping: position + $0) }.first(where: isResponsive)
+        let responsive = (0..<count).lazy.map { endpoint(wrapping: position + $0) }.filter(isResponsive)
+        return responsive.first { hasAnswered($0, after: endpoints[$0].deposedAt) } ?? responsive.first
     }
 
     /// Whether an endpoint is connected, and has answered since the last timeout.
@@ -188,6 +201,21 @@ extension ConnectionPool {
     }
 
     mutating func recordRefusedRenewal(at index: EndpointIndex) { endpoints[index].forwarding.recordRefusedRenewal() }
+
+    /// Records that another node has reported the successor of a leader.
+    mutating func recordDeposedLeader(_ index: EndpointIndex, now: MonotonicTime) { endpoints[index].deposedAt = now }
+
+    /// Lets requests take other ways until a node has answered a ping, because an early attempt has overtaken it.
+    mutating func avoidUntilPong(
+        _ index: EndpointIndex, shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext
+    ) {
+        endpoints[index].forwarding.recordLeaderKnown(false)
+        // The early attempts of several requests count as one failure of the path.
+        let isInUse = endpoints[index].directPath.isUsable(
+            lastAnsweredAt: endpoints[index].lastAnsweredAt, now: context.now)
+        if index == leader, isInUse { pauseDirectPath(to: index, at: context.now, &context) }
+        ping(index, shortestTTL: shortestTTL(), &context)
+    }
 
     /// Stops using a follower for a while, because it has failed to forward a request.
     mutating func recordForwardingFailure(

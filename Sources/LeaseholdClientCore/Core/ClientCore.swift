@@ -52,6 +52,7 @@ package struct ClientCore: Sendable {
     var connections: ConnectionPool
     var failures: EndpointFailures
     var requests: RequestTable
+    var earlyAttempts = EarlyAttemptBudget()
     var leases: LeaseTable
     /// The queued claims that nodes have reported as granted since the last turn. Never iterated.
     var grantNotices: [ClaimID: GrantNotice] = [:]

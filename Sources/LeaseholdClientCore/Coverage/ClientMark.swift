@@ -105,4 +105,8 @@ package enum ClientMark: UInt8, CoverageMark {
     case renewedInAddedTime
     /// The first poll of an HTTP client needed no renewal, because its claim was just created.
     case firstPollNotRenewed
+    /// A request was also sent to a second node, before its first attempt had timed out.
+    case earlyAttemptSent
+    /// A second node was dialed for an early attempt, because the only connected node did not answer a ping.
+    case secondNodeDialed
 }

@@ -6,6 +6,8 @@ struct Attempt: Sendable {
     let correlation: UInt64
     var sentAt: MonotonicTime
     let route: Route
+    /// Whether it was sent beside a first attempt that had not timed out.
+    var isEarly = false
 }
 
 /// The attempts of one request, and what has become of them.
@@ -15,11 +17,12 @@ struct Attempt: Sendable {
 struct AttemptLog: Sendable {
     /// How long one attempt may be silent.
     private(set) var timeout = Nanoseconds.zero
-    /// The attempts that may still be answered, the newest last.
+    /// The attempts that may still be answered, the newest last. An early attempt counts as older than the first one.
     private(set) var inFlight: [Attempt] = []
     /// When the first attempt was sent.
     private(set) var firstSentAt: MonotonicTime?
     private var hasLostAttempt = false
+    private var hadEarlyAttempt = false
     /// The failures that have caused a retry. The backoff grows with them.
     private(set) var failures = 0
     /// How often a node has answered that it is not the leader.
@@ -34,6 +37,9 @@ struct AttemptLog: Sendable {
 
     /// True when no attempt already sent can still take effect unnoticed.
     var areResolved: Bool { inFlight.isEmpty && !hasLostAttempt }
+
+    /// Whether the first or the early attempt is still in flight, and nothing has failed.
+    var hasTwinInFlight: Bool { hadEarlyAttempt && failures == 0 && !inFlight.isEmpty }
 
     /// Returns the position in ``inFlight`` of the attempt that an answer belongs to.
     func position(of correlation: UInt64, over connection: ConnectionID) -> Int? {
@@ -52,6 +58,7 @@ struct AttemptLog: Sendable {
         inFlight.removeAll(keepingCapacity: true)
         firstSentAt = nil
         hasLostAttempt = false
+        hadEarlyAttempt = false
         failures = 0
         redirects = 0
         lastRefusal = nil
@@ -66,6 +73,13 @@ struct AttemptLog: Sendable {
         if inFlight.count == ClientLimits.attemptsInFlight { lose(at: 0) }
         inFlight.append(attempt)
         firstSentAt = firstSentAt ?? attempt.sentAt
+    }
+
+    /// Records an early attempt. The request goes on waiting for the first one, so only that one's failure causes a retry.
+    mutating func recordEarly(_ attempt: Attempt) {
+        assert(inFlight.count == 1, "only a first attempt gets an early one")
+        inFlight.insert(attempt, at: 0)
+        hadEarlyAttempt = true
     }
 
     /// Removes an attempt whose answer says what it has done.

@@ -14,7 +14,9 @@ extension ClientCore {
     package mutating func getCredentials(
         after id: CredentialID = CredentialID(0), timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        try read(.credentials, timeout: timeout, now: now) { CredentialsRequest.encode(after: id, into: &$0) }
+        try read(.credentials, isList: true, timeout: timeout, now: now) {
+            CredentialsRequest.encode(after: id, into: &$0)
+        }
     }
 
     /// Asks the leader for its last applied entry. That needs no right.

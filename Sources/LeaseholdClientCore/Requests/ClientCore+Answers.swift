@@ -38,6 +38,7 @@ extension ClientCore {
         case .refused: handleRefusal(try Refusal(decoding: answer.body), answered)
         default:
             connections.recordUsefulAnswer(from: endpoint, isFromLeader: requests[answered.request].target == .leader)
+            recordServedAttempt(answered.attempt, of: answered.request)
             try handleServedAnswer(answer, answered)
         }
     }
@@ -163,7 +164,9 @@ extension ClientCore {
         let request = answered.request
         requests[request].attempts.resolve(at: answered.position)
         if error == .notSupported, repeatWithoutFailureReason(answered) { return }
-        guard requests[request].kind == .managedRenewal else { return giveUp(request, .declined(error)) }
+        guard requests[request].kind == .managedRenewal else {
+            return giveUp(request, afterRejection: .declined(error))
+        }
         if requests[request].phase == .inFlight { retry(request, because: .unusableAnswer) }
     }
 
@@ -260,6 +263,7 @@ extension ClientCore {
     /// Handles an attempt that the cluster has not executed, and will not remember. An earlier attempt may have been executed
     /// (trap 25).
     private mutating func handleRefusedAttempt(_ error: LeaseError, of request: RequestIndex) {
+        guard !requests[request].awaitsTwinAttempt else { return }
         // The client had seen no log time for longer than the cluster remembers requests. This answer has brought a new one.
         if error == .requestExpired, mayRenumber(request) {
             context.marks.hit(.renumbered)

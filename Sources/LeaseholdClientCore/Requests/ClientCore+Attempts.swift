@@ -59,6 +59,8 @@ enum RetryCause {
 ///
 /// It is examined again in each turn. But if a gateway has more than 64 waiting requests and no leader, the others pause.
 ///
+/// **A second node gets it early** if its first attempt is silent. `ClientCore+EarlyAttempts.swift` has the conditions.
+///
 /// **It is repeated** after a random pause for each ``RetryCause``, under the same ID. The first few redirects need no pause.
 /// A managed renewal is never repeated: each of its leases schedules a new renewal instead. Three rare cases send a command
 /// again under a *new* ID, because the old one can no longer take effect:
@@ -161,7 +163,7 @@ extension ClientCore {
         return false
     }
 
-    private func routeQuery(of request: RequestIndex) -> RouteQuery {
+    func routeQuery(of request: RequestIndex) -> RouteQuery {
         let isManagedRenewal = requests[request].kind == .managedRenewal
         let earlierAttempts = requests[request].attempts.failures + requests[request].attempts.redirects
         return RouteQuery(
@@ -224,7 +226,7 @@ extension ClientCore {
         return true
     }
 
-    private mutating func numberAndEncode(_ request: RequestIndex, for endpoint: EndpointIndex) {
+    mutating func numberAndEncode(_ request: RequestIndex, for endpoint: EndpointIndex) {
         let sender = RequestMessage.Sender(
             instance: instance, nonce: nonce, identity: connections.identity(at: endpoint),
             newestLogTime: cluster.newestLogTime, now: context.now)
@@ -293,6 +295,15 @@ extension ClientCore {
     }
 
     private mutating func sendAttempt(_ request: RequestIndex, over route: Route) {
+        // The timeout of a managed renewal already allows for a slow node.
+        let tolerance = requests[request].kind == .managedRenewal ? .zero : connections.slowNodeTolerance
+        let attempt = transmit(request, over: route)
+        requests.recordAttempt(attempt, of: request, tolerance: tolerance)
+        planEarlyAttempt(of: request)
+    }
+
+    /// Writes the frame of an attempt. The caller records the attempt.
+    mutating func transmit(_ request: RequestIndex, over route: Route) -> Attempt {
         let correlation = context.nextCorrelation(slot: request.rawValue)
         let start = context.outgoing.count
         let header = ClientRequestHeader(
@@ -311,10 +322,7 @@ extension ClientCore {
             context.marks.hit(.requestForwarded)
             context.counts.forwarded += 1
         }
-        let attempt = Attempt(correlation: correlation, sentAt: context.now, route: route)
-        // The timeout of a managed renewal already allows for a slow node.
-        requests.recordAttempt(
-            attempt, of: request, tolerance: isManagedRenewal ? .zero : connections.slowNodeTolerance)
+        return Attempt(correlation: correlation, sentAt: context.now, route: route)
     }
 
     // MARK: Repeating
@@ -359,7 +367,9 @@ extension ClientCore {
         requests[request].attempts.recordRefusal(refusal)
         // After a failed `followClaims`, its caller renews the claims and follows them again. So that request waits for its
         // deadline, which keeps the caller from looping.
-        if !refusal.isTransient, requests[request].kind != .followClaims { return giveUp(request, .refused(refusal)) }
+        if !refusal.isTransient, requests[request].kind != .followClaims {
+            return giveUp(request, afterRejection: .refused(refusal))
+        }
         guard isNewest else { return }
         context.marks.hit(.refusalRetried)
         retry(request, because: .refusal(retryAfter: refusal.retryAfter))
@@ -419,6 +429,8 @@ extension ClientCore {
             requests.extendDeadline(of: request, to: survey.earliestTimeout)
         } else if context.now >= requests[request].deadline {
             giveUp(request, timeoutReason(of: request))
+        } else if let plan = requests[request].lifecycle.earlyAttempt, context.now < plan.timesOutAt {
+            continueEarlyAttempt(plan, of: request)
         } else if phase == .inFlight {
             if let attempt = requests[request].attempts.newest { recordTimeout(of: attempt) }
             retry(request, because: .timeout)
@@ -433,6 +445,11 @@ extension ClientCore {
     /// Completes a request without an answer. The result is *unknown* if an attempt may still take effect (trap 25).
     mutating func giveUp(_ request: RequestIndex, _ reason: NotDone) {
         complete(request, with: requests[request].isWithoutEffect ? .notDone(reason) : .unknown)
+    }
+
+    /// Completes a request that a node has rejected for good, unless the twin of that attempt can still be answered.
+    mutating func giveUp(_ request: RequestIndex, afterRejection reason: NotDone) {
+        if !requests[request].awaitsTwinAttempt { giveUp(request, reason) }
     }
 
     /// The most telling reason why a request has reached its deadline.

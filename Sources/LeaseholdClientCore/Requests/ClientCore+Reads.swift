@@ -26,7 +26,7 @@ extension ClientCore {
         guard prefix.utf8.count <= Limits.nameBytes, after.utf8.count <= Limits.nameBytes else {
             throw .invalid(.nameInvalid)
         }
-        return try read(.list, isStale: stale, timeout: timeout, now: now) {
+        return try read(.list, isStale: stale, isList: true, timeout: timeout, now: now) {
             ListRequest.encode(
                 prefix: prefix, after: after, limit: limit, stale: stale, wantsIdentities: wantsIdentities, into: &$0)
         }
@@ -46,7 +46,7 @@ extension ClientCore {
         now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard max(prefix.utf8.count, after.utf8.count) <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        return try read(.jobs, timeout: timeout, now: now) {
+        return try read(.jobs, isList: true, timeout: timeout, now: now) {
             ListRequest.encode(prefix: prefix, after: after, limit: limit, stale: false, into: &$0)
         }
     }

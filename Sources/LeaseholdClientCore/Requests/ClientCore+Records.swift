@@ -28,6 +28,8 @@ extension ClientCore {
         guard request.isPrefix || !request.name.isEmpty, request.name.utf8.count <= Limits.nameBytes,
             request.after.utf8.count <= Limits.nameBytes
         else { throw .invalid(.nameInvalid) }
-        return try read(.records, isStale: request.isStale, timeout: timeout, now: now) { request.encode(into: &$0) }
+        return try read(.records, isStale: request.isStale, isList: request.isPrefix, timeout: timeout, now: now) {
+            request.encode(into: &$0)
+        }
     }
 }

@@ -255,11 +255,12 @@ extension ClientCore {
     /// Adds a read that completes with its first answer.
     /// - Parameter encode: Writes the body.
     mutating func read(
-        _ operation: RequestOperation, isStale: Bool = false, timeout: Nanoseconds?, now: MonotonicTime,
-        encode: (inout [UInt8]) -> Void = { _ in }
+        _ operation: RequestOperation, isStale: Bool = false, isList: Bool = false, timeout: Nanoseconds?,
+        now: MonotonicTime, encode: (inout [UInt8]) -> Void = { _ in }
     ) throws(SubmissionError) -> RequestHandle {
         let target: RequestTarget = isStale ? .anyNode : .leader
         let request = try submit(.read, asking: operation, of: target, timeout: timeout, now: now, encode: encode)
+        requests[request].isList = isList
         return requests.handle(request)
     }
 }

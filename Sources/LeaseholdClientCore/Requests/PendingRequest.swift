@@ -21,12 +21,18 @@ struct PendingRequest: Sendable {
     var longPoll: LongPoll?
     /// Only for the transfer of a managed lease.
     var transferredLease: LeaseHandle?
+    /// Whether the request is a read of many items, whose answer can take long.
+    var isList = false
 
     var phase: RequestPhase { lifecycle.phase }
     var deadline: MonotonicTime { lifecycle.deadline }
 
     /// Whether the request can be reported as not done: no attempt and no claim of it can still take effect unnoticed.
     var isWithoutEffect: Bool { kind.isReadOnly || (attempts.areResolved && acquire?.queuedClaim == nil) }
+
+    /// Whether the request waits for its first or its early attempt, although the other one was rejected. Otherwise a short
+    /// stall would turn a refusal into an unknown outcome.
+    var awaitsTwinAttempt: Bool { phase == .inFlight && attempts.hasTwinInFlight }
 
     /// Whether the command asks for a lease.
     var mayCreateClaim: Bool {
@@ -43,6 +49,19 @@ struct PendingRequest: Sendable {
     /// Whether the request ignores the retry budget and the circuit breaker, because it is urgent.
     var isExemptFromLimits: Bool { isUrgentCommand || message.isUrgentRead }
 
+    /// Whether a caller waits for the request, and any healthy node would answer it at once. Only such a request gets an
+    /// early attempt. An acquire that returns to its queue is that of a standby.
+    var isAnsweredAtOnce: Bool {
+        switch kind {
+        case .acquire: acquire?.lastPosition == nil
+        case .command: !renewsCallerClaims
+        case .transferLease: true
+        case .read: !isList && !target.isPinned && message.operation != .readIndex
+        case .callerRenewal, .managedRenewal, .undo, .followClaims, .assignment: false
+        case .transferLeadership, .changeMembers, .snapshot: false
+        }
+    }
+
     /// Prepares the row for another request.
     mutating func reset(
         _ kind: RequestKind, _ operation: RequestOperation, to target: RequestTarget, attemptTimeout: Nanoseconds
@@ -55,6 +74,7 @@ struct PendingRequest: Sendable {
         renewal = nil
         longPoll = nil
         transferredLease = nil
+        isList = false
     }
 
     /// Records that a node is not the leader, and has not answered the request. If that was a stale read, the node cannot

@@ -33,7 +33,8 @@ enum RequestPhase: Sendable {
     case ready
     /// The request pauses. At the end of the phase, it becomes ready.
     case backingOff
-    /// An attempt was sent. If the phase ends without an answer, the attempt has timed out.
+    /// An attempt was sent. If the phase ends without an answer, the attempt has timed out, unless a step of its
+    /// ``EarlyAttemptPlan`` is due.
     case inFlight
     /// The claim of an acquire waits for its lease. The ``LeaseTable`` renews it, and a renewal or a notice reports the
     /// grant. The acquire fails if the cluster has reported nothing by its deadline, which ``RequestTable/enqueue(_:claim:position:)``
@@ -57,6 +58,8 @@ struct RequestLifecycle: Sendable {
     fileprivate(set) var deadline = MonotonicTime.never
     /// How long the cluster may take to answer. A request that waits has this time again after its wait.
     fileprivate(set) var timeout = Nanoseconds.zero
+    /// Only in the phase `inFlight`, which then ends at the next step of the plan.
+    fileprivate(set) var earlyAttempt: EarlyAttemptPlan?
 }
 
 /// The requests that are not completed yet. Only the transitions in this file change their ``RequestPhase``.
@@ -222,6 +225,19 @@ struct RequestTable: Sendable {
         enter(.inFlight, index, until: Swift.min(timesOutAt, requests[index].deadline))
     }
 
+    /// Lets a request in flight wait for the next step of its early attempt, or for its timeout if that comes first.
+    mutating func awaitEarlyStep(_ plan: EarlyAttemptPlan, of index: RequestIndex, at time: MonotonicTime) {
+        assert(requests[index].phase == .inFlight, "an early attempt accompanies a first one")
+        enter(.inFlight, index, until: Swift.min(time, plan.timesOutAt))
+        requests[index].lifecycle.earlyAttempt = plan
+    }
+
+    /// Lets a request in flight wait for its timeout, because its early attempt was sent or is not possible.
+    mutating func endEarlySteps(of index: RequestIndex) {
+        guard let plan = requests[index].lifecycle.earlyAttempt else { return assertionFailure("there is a plan") }
+        enter(.inFlight, index, until: plan.timesOutAt)
+    }
+
     /// Gives a ready request more time, because it waits for the client's first survey.
     mutating func extendDeadline(of index: RequestIndex, to deadline: MonotonicTime) {
         assert(requests[index].phase == .ready, "only an unsent request gets more time")
@@ -378,6 +394,7 @@ struct RequestTable: Sendable {
         if requests[index].phase == .queued { queuedCount -= 1 }
         if phase == .queued { queuedCount += 1 }
         requests[index].lifecycle.phase = phase
+        requests[index].lifecycle.earlyAttempt = nil
     }
 
     /// No request ends its phase before this.

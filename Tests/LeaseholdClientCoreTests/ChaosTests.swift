@@ -64,6 +64,7 @@ private struct World {
             let offset = Nanoseconds.seconds(Int64(client) * 100)
             var configuration = ClientConfiguration(endpoints: ClientHarness.addresses)
             configuration.attemptTimeout = .milliseconds(500)
+            configuration.sendsEarlyAttempts = client > 0
             clients.append(
                 ClientState(
                     core: ClientCore(

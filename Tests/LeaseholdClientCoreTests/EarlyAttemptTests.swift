@@ -86,7 +86,7 @@ final class EarlyAttemptTests: XCTestCase {
         /// Runs until just before the timeout of an attempt, and checks that the client only waits.
         mutating func assertOnlyWaits(line: UInt = #line) {
             let dials = harness.dials.count
-            harness.requests.removeAll()
+            XCTAssertEqual(harness.takeRequests().count, 1, line: line)
             harness.run(.milliseconds(990))
             XCTAssertEqual(harness.dials.count, dials, line: line)
             XCTAssertEqual(harness.requests.count + harness.takePings().count, 0, line: line)
@@ -148,7 +148,7 @@ final class EarlyAttemptTests: XCTestCase {
         var times: Set<Nanoseconds> = []
         var steps: Set<UInt64> = []
         for seed in 1...20 as ClosedRange<UInt64> {
-            var scene = try Scene(seed: seed)
+            var scene = try Scene(isAtLeader: true, seed: seed)
             let sentAt = try scene.release().sentAt
             while scene.harness.dials.count == 1 { scene.harness.run(until: scene.harness.core.deadline) }
             times.insert(scene.harness.now - sentAt)
@@ -195,10 +195,11 @@ final class EarlyAttemptTests: XCTestCase {
             try Scene(isAtLeader: true) {
                 $0 = .gateway(endpoints: $0.endpoints, isInNode: false, callerTTL: .seconds(15))
                 $0.connectsEagerly = true
+                $0.surveysEndpoints = false
             },
         ]
         for var scene in scenes {
-            _ = try scene.release()
+            _ = try scene.harness.acquire()
             scene.assertOnlyWaits()
         }
     }
@@ -226,8 +227,63 @@ final class EarlyAttemptTests: XCTestCase {
         while scene.harness.requests.isEmpty { scene.harness.run(until: scene.harness.core.deadline) }
         scene.harness.answer(try scene.takeOnlyRequest(), .renewed, statuses: [.ended(.expired)])
         while scene.harness.requests.isEmpty { scene.harness.run(until: scene.harness.core.deadline) }
-        guard case .acquire = try scene.takeOnlyRequest().command else { return XCTFail("no acquire") }
+        guard case .acquire = scene.harness.requests.last?.command else { return XCTFail("no acquire") }
         scene.assertOnlyWaits()
+    }
+
+    func testStandbyThatRepeatsAFailedWaitOnlyWaits() throws {
+        var scene = try Scene()
+        _ = try scene.harness.acquire(wait: .forever)
+        scene.harness.refuse(try scene.takeOnlyRequest(), Refusal(.denied))
+        _ = try scene.harness.acquire(wait: .forever)
+        scene.assertOnlyWaits()
+    }
+
+    func testGrantOfAnEarlyAttemptIsValidFromItsSending() throws {
+        var scene = try Scene()
+        _ = try scene.harness.acquire(wait: .forever)
+        _ = try scene.takeOnlyRequest()
+        _ = try scene.connectSecondNode()
+        let early = try scene.takeOnlyRequest()
+        scene.harness.run(.milliseconds(100))
+        scene.harness.answer(
+            early, .acquired(claim: ClaimID(9), .holding(token: FencingToken(9), validFor: .seconds(15))))
+        guard case .done(.acquired(let claim)) = scene.harness.results.last?.result else { return XCTFail("no grant") }
+        XCTAssertEqual(claim.sentAt, early.sentAt)
+    }
+
+    func testStallOfAFollowerMovesNoClientToTheLeader() {
+        forEachCase(1...20 as ClosedRange<UInt64>) { seed in
+            var scene = try Scene(seed: seed)
+            try scene.stall()
+            XCTAssertNotEqual(Scene.node(at: scene.harness.dials[1].address), scene.leader)
+            XCTAssertTrue(try scene.release().isForwardable)
+        }
+    }
+
+    func testSlowRequestsShareTheirPings() throws {
+        var scene = try Scene()
+        var pings = 0
+        for _ in 0..<25 {
+            _ = try scene.release()
+            scene.harness.run(.milliseconds(20))
+            for ping in scene.harness.takePings() {
+                pings += 1
+                scene.harness.pong(ping, leader: scene.leader)
+            }
+        }
+        XCTAssertEqual(pings, 3)
+    }
+
+    func testIdleClientRenumbersAfterBothAttemptsHaveExpired() throws {
+        var scene = try Scene(isAtLeader: true)
+        try scene.stall()
+        let request = try scene.release()
+        scene.harness.run(.milliseconds(300))
+        scene.harness.answer(try scene.takeOnlyRequest(), .refused(.requestExpired))
+        scene.harness.answer(request, .refused(.requestExpired))
+        assertEmpty(scene.harness.results)
+        XCTAssertNotEqual(try scene.takeOnlyRequest().header?.request, request.header?.request)
     }
 
     func testStallDoesNotTurnARefusalIntoAnUnknownOutcome() {
@@ -249,8 +305,8 @@ final class EarlyAttemptTests: XCTestCase {
         var scene = try Scene()
         _ = try scene.harness.holding(ttl: .seconds(4))
         _ = try scene.release()
-        // A quarter of the TTL after the attempt has timed out.
-        scene.harness.run(.milliseconds(1_990))
+        // A renewal would time out after a fifth of the TTL, and its ping after a further quarter.
+        scene.harness.run(.milliseconds(1_800))
         XCTAssertFalse(scene.harness.closed.contains(scene.first))
     }
 }

@@ -63,6 +63,13 @@ final class FormerLeaderTests: XCTestCase {
         XCTAssertEqual(try scene.sendAndRedirect(), Array(repeating: scene.own, count: 6))
     }
 
+    func testFormerLeaderIsUsedAgainAfterItsAnswer() throws {
+        var scene = try Scene()
+        scene.harness.now = scene.harness.now + .milliseconds(1)
+        scene.harness.pong((scene.former, CorrelationID(1)), leader: 3, term: 2)
+        XCTAssertTrue(try scene.sendAndRedirect().contains(scene.former))
+    }
+
     func testFormerLeaderIsUsedIfNoOtherNodeIsConnected() throws {
         var scene = try Scene()
         scene.harness.core.closed(scene.own, now: scene.harness.now)

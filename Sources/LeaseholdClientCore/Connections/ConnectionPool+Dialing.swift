@@ -87,13 +87,17 @@ extension ConnectionPool {
         dial(best, &context)
     }
 
-    /// Dials a random node for an early attempt, unless a dial is pending. So the clients of a dead node spread out.
+    /// Dials a random node for an early attempt, unless a dial is pending. The leader is the last choice, because a client
+    /// that is connected to the leader stays there.
     mutating func dialSecondNode(_ context: inout ClientContext) {
-        let idle = indices.filter(isIdle)
-        guard !isConnecting, !idle.isEmpty else { return }
+        guard !isConnecting else { return }
+        let due = indices.filter { isDialDue($0, now: context.now) }
+        let followers = due.filter { $0 != leadership.likelyLeader }
+        let candidates = followers.isEmpty ? due : followers
+        guard let lowestRank = candidates.map(dialRank).min(by: <) else { return }
+        let best = candidates.filter { dialRank($0) == lowestRank }
         context.marks.hit(.secondNodeDialed)
-        dialPlan.searchPosition = idle[context.random.integer(in: 0...idle.count - 1)].rawValue
-        dialNext(&context)
+        dial(best[context.random.integer(in: 0...best.count - 1)], &context)
     }
 
     /// The lowest rank is dialed first. An address that has failed less often is faster. A discovered address may be out of

@@ -18,6 +18,8 @@ extension ConnectionPool {
         endpoints[index].lastAnsweredAt > time
     }
 
+    func lastAnswerTime(of index: EndpointIndex) -> MonotonicTime { endpoints[index].lastAnsweredAt }
+
     /// Whether a node has left a ping unanswered for a time, and no other connected node could announce a new leader.
     func isOnlyConnectionSilent(_ index: EndpointIndex, for duration: Nanoseconds, now: MonotonicTime) -> Bool {
         let hasOtherNode = indices.contains { $0 != index && isOpen($0) && silence(of: $0, now: now) < duration }

@@ -132,7 +132,7 @@ extension ConnectionPool {
 
     private func responsiveEndpoint(from position: Int) -> EndpointIndex? {
         let responsive = (0..<count).lazy.map { endpoint(wrapping: position + $0) }.filter(isResponsive)
-        return responsive.first { hasAnswered($0, after: endpoints[$0].deposedAt) } ?? responsive.first
+        return responsive.first { hasAnswered($0, after: endpoints[$0].suspectedAt) } ?? responsive.first
     }
 
     /// Whether an endpoint is connected, and has answered since the last timeout.
@@ -203,12 +203,13 @@ extension ConnectionPool {
     mutating func recordRefusedRenewal(at index: EndpointIndex) { endpoints[index].forwarding.recordRefusedRenewal() }
 
     /// Records that another node has reported the successor of a leader.
-    mutating func recordDeposedLeader(_ index: EndpointIndex, now: MonotonicTime) { endpoints[index].deposedAt = now }
+    mutating func recordDeposedLeader(_ index: EndpointIndex, now: MonotonicTime) { endpoints[index].suspectedAt = now }
 
     /// Lets requests take other ways until a node has answered a ping, because an early attempt has overtaken it.
     mutating func avoidUntilPong(
         _ index: EndpointIndex, shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext
     ) {
+        endpoints[index].suspectedAt = context.now
         endpoints[index].forwarding.recordLeaderKnown(false)
         // The early attempts of several requests count as one failure of the path.
         let isInUse = endpoints[index].directPath.isUsable(

@@ -67,8 +67,8 @@ struct PooledEndpoint: Sendable {
     /// The position of the effect to which later bytes of this turn can be added.
     private var openSendEffect: Int?
 
-    /// When another node last reported that this one has lost its leadership.
-    var deposedAt = MonotonicTime.zero
+    /// When the node was last deposed as the leader, or overtaken by an early attempt. It may be dead until it answers again.
+    var suspectedAt = MonotonicTime.zero
     var breaker = CircuitBreaker()
     /// How well the node works as the leader of this client.
     var directPath = DirectPath()

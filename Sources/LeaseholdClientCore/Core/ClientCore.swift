@@ -64,6 +64,8 @@ package struct ClientCore: Sendable {
     var isShutDown = false
     /// Whether the client needs no connection until its next renewal. That spreads the dials after a node has failed.
     var connectsOnDemand = false
+    /// Whether the last acquire that could wait has ended without a grant.
+    var hasLastWaitFailed = false
     /// Whether the last turn had more to send than its limit allows.
     var hasUnsentRequests = false
 

@@ -432,7 +432,7 @@ extension ClientCore {
         } else if let plan = requests[request].lifecycle.earlyAttempt, context.now < plan.timesOutAt {
             continueEarlyAttempt(plan, of: request)
         } else if phase == .inFlight {
-            if let attempt = requests[request].attempts.newest { recordTimeout(of: attempt) }
+            if let attempt = requests[request].attempts.newest, !attempt.isEarly { recordTimeout(of: attempt) }
             retry(request, because: .timeout)
         } else {
             assert(phase == .backingOff || phase == .awaitingNotice, "the other phases end at the deadline")

@@ -12,6 +12,7 @@ extension ClientCore {
         if case .done(.outcome(.refused(let error))) = result { loseLease(ofRefused: request, error) }
         context.effects.append(.completed(requests.handle(request), result))
         guard requests[request].kind == .acquire else { return requests.remove(request) }
+        if requests[request].acquire?.mayWait == true { hasLastWaitFailed = !result.isGrant }
         endAcquire(request)
         if case .unknown = result, !isShutDown { cancelUnknownAcquire(request) } else { requests.remove(request) }
     }
@@ -48,4 +49,10 @@ extension ClientCore {
 
     /// How long an undo is retried. After this time, the claim has expired in any case.
     private static func undoTimeout(ttl: Nanoseconds) -> Nanoseconds { Swift.max(ttl * 2, .seconds(10)) }
+}
+
+extension RequestResult {
+    fileprivate var isGrant: Bool {
+        if case .done(.acquired(let claim)) = self, case .holding = claim.status { true } else { false }
+    }
 }

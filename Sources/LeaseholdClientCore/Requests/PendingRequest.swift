@@ -32,7 +32,7 @@ struct PendingRequest: Sendable {
 
     /// Whether the request waits for its first or its early attempt, although the other one was rejected. Otherwise a short
     /// stall would turn a refusal into an unknown outcome.
-    var awaitsTwinAttempt: Bool { phase == .inFlight && attempts.hasTwinInFlight }
+    var awaitsTwinAttempt: Bool { !kind.isReadOnly && phase == .inFlight && attempts.hasTwinInFlight }
 
     /// Whether the command asks for a lease.
     var mayCreateClaim: Bool {
@@ -50,12 +50,11 @@ struct PendingRequest: Sendable {
     var isExemptFromLimits: Bool { isUrgentCommand || message.isUrgentRead }
 
     /// Whether a caller waits for the request, and any healthy node would answer it at once. Only such a request gets an
-    /// early attempt. An acquire that returns to its queue is that of a standby.
-    var isAnsweredAtOnce: Bool {
+    /// early attempt.
+    var isQuickCall: Bool {
         switch kind {
-        case .acquire: acquire?.lastPosition == nil
         case .command: !renewsCallerClaims
-        case .transferLease: true
+        case .acquire, .transferLease: true
         case .read: !isList && !target.isPinned && message.operation != .readIndex
         case .callerRenewal, .managedRenewal, .undo, .followClaims, .assignment: false
         case .transferLeadership, .changeMembers, .snapshot: false

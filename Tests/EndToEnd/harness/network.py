@@ -61,7 +61,9 @@ class LAN:
         #: The machine of the calling thread.
         self.local = Machine("10.0.0.254")
         self.machines = []
-        configure("ip", "link", "add", "lan", "type", "bridge")
+        self._unplugged = []
+        # Without an address of its own, the bridge would take that of a port, and change it when the port is unplugged.
+        configure("ip", "link", "add", "lan", "address", "02:00:00:00:00:fe", "type", "bridge")
         self._connect(self.local)
 
     @staticmethod
@@ -99,7 +101,14 @@ class LAN:
         self.drop(some, others)
         self.drop(others, some)
 
+    def unplug(self, machine):
+        """Loses all packets from and to a machine, in one step. As on a real network, a dial fails only when ARP does."""
+        self._unplugged.append(f"port{self.machines.index(machine)}")
+        configure("ip", "link", "set", self._unplugged[-1], "nomaster")
+
     def heal(self):
+        while self._unplugged:
+            configure("ip", "link", "set", self._unplugged.pop(), "master", "lan")
         for machine in self.machines:
             machine.configure("nft", "flush chain ip faults input")
 

@@ -11,7 +11,7 @@ import time
 OUTAGES = {
     "Leader killed": "kill:L",
     "Leader frozen": "freeze:L",
-    "Leader unplugged": "cut:L:FGC",
+    "Leader unplugged": "unplug:L",
     "Leader receives nothing": "deafen:L",
     "Leader's disk hangs": "hang:L",
     "Leader cut from the nodes": "cut:L:FG",
@@ -20,7 +20,7 @@ OUTAGES = {
     "Follower frozen": "freeze:F",
     "Follower's disk hangs": "hang:F",
     "Follower cut from the nodes": "cut:F:LG",
-    "Follower unplugged": "cut:F:LGC",
+    "Follower unplugged": "unplug:F",
     "Leader's disk hangs, one link cut": "hang:L cut:L:F",
     "Leader's disk slow, one link cut": "slow:L cut:L:F",
     "Leader's disk hangs, cut from the clients": "hang:L cut:L:C",
@@ -49,6 +49,8 @@ def inject(fault, cluster, lan, roles):
             cluster.processes[nodes[target]].send_signal(signal.SIGSTOP)
         case "deafen", target:
             lan.drop(lan.machines, [machines[target]])
+        case "unplug", target:
+            lan.unplug(machines[target])
         case "cut", target, others:
             lan.separate([machines[letter] for letter in others], [machines[target]])
         case kind, target:

@@ -77,7 +77,8 @@ class Session(contextlib.AbstractContextManager):
         if cluster.identity:
             variables["LEASEHOLD_TLS"] = cluster.identity
         if isinstance(cluster, Leasehold):
-            variables["LEASEHOLD_ENDPOINTS"] = cluster.endpoints_with_both_ports(followers)
+            # The command line gets one endpoint, as etcdctl does.
+            variables["LEASEHOLD_ENDPOINTS"] = cluster.endpoints_with_both_ports(followers if is_library else followers[:1])
         self.options = {"env": variables, "cwd": cluster.folder}
         if not (is_library and isinstance(cluster, Leasehold)):
             self.client = Client(self.command, **self.options)

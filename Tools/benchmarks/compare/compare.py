@@ -13,6 +13,7 @@ import sys
 import time
 import traceback
 
+import call_drivers
 import call_report
 import calls
 import outages
@@ -21,6 +22,7 @@ import release
 import scenarios
 import systems
 import throughput
+import unplugged
 from harness import libraries, ports, processes
 from harness.paths import TOP
 from scenarios import FOLDER, say
@@ -29,6 +31,7 @@ TOOL = TOP / "Tools/benchmarks/compare"
 SCENARIOS = {
     "outages": outages.outages,
     "failover": scenarios.failover,
+    "unplugged": unplugged.unplugged,
     "killed-holder": scenarios.killed_holder,
     "hand-over": scenarios.hand_over,
     "slow-disks": scenarios.slow_disks,
@@ -44,7 +47,7 @@ SCENARIOS = {
 }
 PARTS = [*SCENARIOS, "throughput"]
 #: The flags that are stored with the figures.
-SETTINGS = ("rounds", "seconds", "slow_seconds", "clients", "leases", "jobs")
+SETTINGS = ("rounds", "seconds", "slow_seconds", "clients", "leases", "jobs", "failovers")
 
 
 def parse_arguments():
@@ -67,6 +70,8 @@ def parse_arguments():
         help="for catch-up, and as a limit for the lists of calls (default 1000000)",
     )
     add("--jobs", type=int, default=9, metavar="N", help="clusters that have an outage at the same time (default 9)")
+    add("--failovers", type=int, default=15, metavar="N", help="new clusters for each row of unplugged (default 15)")
+    add("--swift", action="store_true", help="use the Swift library instead of Go's, as in outages and slow-disks")
     add("--outages", default="", metavar="PATTERN", help="only the outages whose name matches this regular expression")
     add("--calls", default="", metavar="PATTERN", help="the same for the rows of calls, such as 'Go: One lock'")
     add("--write", action="store_true", help="store the figures of each part in results.json, and update the pages")
@@ -80,6 +85,8 @@ def parse_arguments():
         parser.error(f"unknown part or system: {', '.join(sorted(unknown))}; --help lists them")
     if arguments.write and arguments.systems != set(systems.OTHERS):
         parser.error("--write replaces whole rows; omit --systems")
+    if arguments.write and arguments.swift:
+        parser.error("the stored rows are those of the Go library; omit --swift or --write")
     if arguments.before_checkout and not arguments.before:
         parser.error("--before-checkout needs --before")
     if not calls.count_rows(arguments):
@@ -127,6 +134,8 @@ def measure_part(name, lab, figures):
         if name == "throughput":
             figures["rows"] = throughput.measure_all(lab, lab.options, cleanup)
             return
+        if name == "unplugged" or lab.options.swift:
+            lab.swift_drivers = {each: call_drivers.build(lab, call_report.SWIFT, each).command[0] for each in lab.programs}
         for system, found in SCENARIOS[name](lab, lab.options):
             say(f"{system}: {', '.join(f'{key} {value:.3g}' for key, value in found.items())}")
             for key, value in found.items():

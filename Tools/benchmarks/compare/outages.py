@@ -11,7 +11,7 @@ from harness import network, processes
 from harness.outages import OUTAGES, heal, inject
 from harness.timing import boot_time
 from scenario_report import MAX_GAP
-from scenarios import ETCD_DEADLINE, say, start_holders, start_load
+from scenarios import ETCD_DEADLINE, Client, say, start_holders, start_load
 
 #: Each client picks a node at random. In 99 of 100 outages, one of twelve is connected to a given node.
 #: With shorter pauses, the clusters of a batch would saturate two cores.
@@ -19,6 +19,12 @@ LOAD = {"count": 12, "pause": "1200ms"} | ETCD_DEADLINE
 HOLDERS = 6
 #: Seconds between the faults of a batch, so that their elections do not compete for the processors.
 STAGGER = 0.6
+
+
+def warm_up(probe: Client) -> None:
+    """Each report makes all clients acquire, so that they know their usual round trip."""
+    for _ in range(8):
+        probe.report()
 
 
 def trial(lab, outage, name, folder, delay):
@@ -29,9 +35,7 @@ def trial(lab, outage, name, folder, delay):
         cluster.roles()
         yield
         with start_holders(cluster, HOLDERS) as holders, start_load(cluster, **LOAD) as probe:
-            # Each report makes all clients acquire, so that they know their usual round trip.
-            for _ in range(8):
-                probe.report()
+            warm_up(probe)
             yield
             time.sleep(delay)
             roles = cluster.roles()

@@ -40,7 +40,7 @@ README_ROWS = [
 ]
 #: The manual shows the sections of scenarios that begin with these rows, and these calls.
 MANUAL_SCENARIOS = {"killed_election", "frozen_election", "hand_over", "holder_library", "catch_up_duration"}
-MANUAL_SCENARIOS |= {"follower_start", "idle_syncs", "tls_rate"}
+MANUAL_SCENARIOS |= {"follower_start", "idle_syncs", "tls_rate", "unplugged_leader_go", "unplugged_follower_go"}
 MANUAL_CALLS = {"One lock", "32 locks at once", "List 1,000 leases"}
 #: The part `failover` measures these outages with several rounds and idle CPUs, so the manual shows only its figures.
 FAILOVERS = ["Leader killed", "Leader frozen"]

@@ -41,6 +41,14 @@ ROWS = {
         ("frozen_surviving", "Gap at the surviving nodes", format_gap),
         ("frozen_worst", "Gap of the worst client", format_gap),
     ],
+    **{
+        f"{node} is unplugged{variant}: gap of the worst client": [
+            (f"unplugged_{role}_{kind}{suffix}", label, format_gap)
+            for kind, label in {"go": "Go library", "swift": "Swift library", "run": "Release by leasehold run"}.items()
+        ]
+        for suffix, variant in {"": "", "_tls": ", once with TLS"}.items()
+        for role, node in {"leader": "The leader", "follower": "A follower"}.items()
+    },
     "From a release to the next holder, in zones": [
         ("hand_over", "Hold 50 ms, TTL 15 s", format_time),
         ("hand_over_long", "The same with a TTL of 60 s", format_time),

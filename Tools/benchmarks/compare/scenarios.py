@@ -45,6 +45,8 @@ class Lab:
         self.names = [*self.programs, *(other.name for other in (Etcd, ZooKeeper) if other.library in options.systems)]
         #: The trials that have failed without ending the part.
         self.failures = []
+        #: For each of `programs`, the program through which a probe uses the Swift library.
+        self.swift_drivers = {}
 
     def start(self, name, folder=None, mostly_waits=False, is_timed=False, has_tls=False, **settings):
         """`has_slow_disks` adds two context switches to each sync, so a part sets it only if it delays or counts syncs."""
@@ -58,6 +60,9 @@ class Lab:
                 cluster = Etcd(folder, **settings)
             else:
                 cluster = Leasehold(folder, name, self.programs[name], is_timed=is_timed, **settings)
+                cluster.swift_driver = self.swift_drivers.get(name)
+                if self.options.swift:
+                    cluster.library = "swift"
         if name == "Before":
             cluster.probe = FOLDER / "probe-before"
         self.versions[name] = cluster.version
@@ -120,6 +125,8 @@ class Client(contextlib.AbstractContextManager):
 
 def start_probe(cluster, nodes=NODES, **flags):
     flags = {"library": cluster.library, "endpoints": cluster.endpoints(nodes), "tls": cluster.identity, "ttl": f"{TTL}s"} | flags
+    if flags["library"] == "swift":
+        flags |= {"endpoints": cluster.native_endpoints(nodes), "driver": cluster.swift_driver}
     return Client([cluster.probe, f"-max-gap={MAX_GAP}s", *(f"-{name}={value}" for name, value in flags.items())])
 
 

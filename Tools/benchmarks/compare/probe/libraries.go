@@ -24,7 +24,9 @@ import (
 // A locker waits for a lock, calls work, and releases the lock. The work can ask whether the lock was lost.
 type locker func(name string, work func(isLost func() bool)) error
 
-var libraries = map[string]func(addresses []string) locker{"leasehold": newLeasehold, "etcd": newEtcd, "zookeeper": newZooKeeper}
+var libraries = map[string]func(addresses []string) locker{
+	"leasehold": newLeasehold, "swift": newSwift, "etcd": newEtcd, "zookeeper": newZooKeeper,
+}
 
 // releaseLog notices a failed release, which Leasehold's library only logs.
 type releaseLog struct{ hasFailure atomic.Bool }

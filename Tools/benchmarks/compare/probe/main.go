@@ -27,7 +27,8 @@ import (
 
 var (
 	mode      = flag.String("mode", "cycle", "cycle, queue, hold or fill")
-	library   = flag.String("library", "", "leasehold, etcd or zookeeper")
+	library   = flag.String("library", "", "leasehold, swift, etcd or zookeeper")
+	driver    = flag.String("driver", "", "the program in drivers/swift, for the library swift")
 	endpoints = flag.String("endpoints", "", "HOST:PORT of the nodes, with commas between them")
 	tlsFolder = flag.String("tls", "", "the certificate folder of the clients")
 	count     = flag.Int("count", 1, "the number of clients, or of keys to create")

@@ -27,12 +27,31 @@ import Leasehold
                 print((ContinuousClock.now - began) / .seconds(1) / Double(count))
                 fflush(nil)
                 callCount += count
+            } else if let isDone = await perform(words, with: client, holding: &leases) {
+                print(isDone)
+                fflush(nil)
             } else {
                 throw Failure(message: "unknown request: \(words)")
             }
         }
         for lease in leases { try await lease.release() }
         await client.close()
+    }
+
+    /// Performs a request of `probe/swift.go`, and returns whether it has succeeded. Nil for any other request.
+    static func perform(_ words: [String], with client: LeaseClient, holding held: inout [Lease]) async -> Bool? {
+        do {
+            switch words[0] {
+            case "acquire":
+                held.append(try await client.acquire(words[1], ttl: .seconds(Double(words[2]) ?? 0), wait: .forever))
+            case "check": try held.last?.check()
+            case "release": try await held.popLast()?.release()
+            default: return nil
+            }
+            return true
+        } catch {
+            return false
+        }
     }
 
     /// Returns the number of calls.

@@ -31,19 +31,18 @@ LINE_LENGTH = 140
 
 #: The key, the label and the format of each row in the README.
 README_ROWS = [
-    ("killed_worst", "Worst acquire latency after the leader's process is killed", format_gap),
-    ("frozen_worst", "Worst acquire latency after the leader freezes", format_gap),
-    ("Leader unplugged", "Longest gap after the leader's machine dies", format_time),
-    ("hand_over", "Handover of a lock between zones (50 ms of work, TTL 15 s)", format_time),
+    ("killed_worst", "Gap after the leader's process is killed", format_gap),
+    ("frozen_worst", "Gap after the leader freezes", format_gap),
+    ("unplugged_leader_go", "Gap after the leader's machine dies (simulated)", format_gap),
     ("tls_rate", "Acquires per second with TLS", report.format_rate),
-    ("new_cluster", "Time to a new cluster's first write", format_time),
+    ("backup_duration", "Backup of a million leases", format_time),
 ]
 #: The manual shows the sections of scenarios that begin with these rows, and these calls.
 MANUAL_SCENARIOS = {"killed_election", "frozen_election", "hand_over", "holder_library", "catch_up_duration"}
 MANUAL_SCENARIOS |= {"follower_start", "idle_syncs", "tls_rate", "unplugged_leader_go", "unplugged_follower_go"}
 MANUAL_CALLS = {"One lock", "32 locks at once", "List 1,000 leases"}
-#: The part `failover` measures these outages with several rounds and idle CPUs, so the manual shows only its figures.
-FAILOVERS = ["Leader killed", "Leader frozen"]
+#: The parts `failover` and `unplugged` measure these outages with several rounds and idle CPUs, so the manual shows only those.
+FAILOVERS = ["Leader killed", "Leader frozen", "Leader unplugged", "Follower unplugged"]
 
 
 def rounded(value):
@@ -131,15 +130,15 @@ def readme_table(measurements):
                 cells = [scenario_report.figure(Row(label, show, rounds), name) for name in names]
                 lines.append(f"|{label}|{'|'.join(cells)}{' without TLS' if key == 'tls_rate' else ''}|")
                 cores.add(measurement["machine"].partition(" (")[0])
-                for name in names:
+                for name in rounds:
                     versions[name].add(measurement["versions"][name])
     heading = "|".join(f"{name} {' or '.join(sorted(versions[name]))}" for name in names)
     table = "\n".join([f"||{heading}|", "|---|" + "--:|" * len(names), *lines])
     conditions = f"with default timeouts, on three nodes that share one disk and {' or '.join(sorted(cores))}"
     clients = (
-        "A dead machine, which only a timeout reveals, is measured once.\n"
-        "The clients are Go libraries, except for the first write. Calls to etcd are retried after 500 ms.\n"
-        "ZooKeeper's latencies are those of `go-zookeeper/zk`; its Java library may do better."
+        "A gap is the longest time that a client needs to lock and unlock. The backup is measured once.\n"
+        "The clients are Go libraries. Calls to etcd are retried after 500 ms.\n"
+        "ZooKeeper's figures are those of `go-zookeeper/zk`; its Java library may do better."
     )
     return f"Medians of noisy [benchmark runs]({PAGE.relative_to(TOP)}) {conditions}:\n\n{table}\n\n{clients}"
 

@@ -83,10 +83,8 @@ def parse_arguments():
     arguments.systems = set(arguments.systems.lower().split(",")) - {"none", "leasehold"}
     if unknown := (set(arguments.parts) - set(PARTS)) | (arguments.systems - set(systems.OTHERS)):
         parser.error(f"unknown part or system: {', '.join(sorted(unknown))}; --help lists them")
-    if arguments.write and arguments.systems != set(systems.OTHERS):
-        parser.error("--write replaces whole rows; omit --systems")
-    if arguments.write and arguments.swift:
-        parser.error("the stored rows are those of the Go library; omit --swift or --write")
+    if arguments.write and (arguments.swift or arguments.systems != set(systems.OTHERS)):
+        parser.error("--write replaces whole rows, with the Go library; omit --systems and --swift")
     if arguments.before_checkout and not arguments.before:
         parser.error("--before-checkout needs --before")
     if not calls.count_rows(arguments):

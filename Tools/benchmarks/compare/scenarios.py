@@ -61,8 +61,7 @@ class Lab:
             else:
                 cluster = Leasehold(folder, name, self.programs[name], is_timed=is_timed, **settings)
                 cluster.swift_driver = self.swift_drivers.get(name)
-                if self.options.swift:
-                    cluster.library = "swift"
+                cluster.library = "swift" if self.options.swift else cluster.library
         if name == "Before":
             cluster.probe = FOLDER / "probe-before"
         self.versions[name] = cluster.version

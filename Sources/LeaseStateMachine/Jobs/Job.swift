@@ -9,8 +9,8 @@ struct Job: Sendable {
     let owner: [UInt8]
     /// See ``JobView/period``.
     var period = Nanoseconds.zero
-    /// When the last success ended, from level 3 on without backfills. Before any success: when the first run was
-    /// granted, or below level 3 when it ended. Before any run has ended: when the first one was requested.
+    /// When the last success ended that was no backfill. Before any success: when the first run was granted. Before any
+    /// run has ended: when the first one was requested.
     var awaitedSince: LogTime
     /// When the last run ended, with or without success. Without a run, when the first one was requested.
     var lastRunAt: LogTime
@@ -69,28 +69,23 @@ struct Job: Sendable {
     }
 
     /// Adds a run that ends now.
-    mutating func record(_ run: JobRun, hasSucceeded: Bool, terms: JobTerms, at time: LogTime, hasLevel3: Bool) {
+    mutating func record(_ run: JobRun, hasSucceeded: Bool, terms: JobTerms, grantedAt: LogTime, at time: LogTime) {
+        if ledger == nil { beginLedger() }
+        if !hasEndedRun { awaitedSince = grantedAt }
         lastRunAt = time
         if hasSucceeded { lastSuccess = run } else { lastFailure = run }
-        let isBackfill = hasLevel3 && period > .zero && terms.period == .zero
+        let isBackfill = period > .zero && terms.period == .zero
         if hasSucceeded, !isBackfill { awaitedSince = time }
         // The period of a forced run counts if it comes from a schedule. A forced success on Friday must get the weekend.
         let isPeriodTrusted = !run.isForced || run.tenure.occurrence.withBytes { nextRun?.isStated(by: $0) == true }
         if terms.period > .zero, period == .zero || (hasSucceeded && isPeriodTrusted) { period = terms.period }
         if terms.isScheduled, hasSucceeded { ledger?.scheduledSuccess = run.tenure.token }
         if hasSucceeded {
-            repairFailures(by: run.tenure, terms: terms, hasLevel3: hasLevel3)
+            repairFailures(by: run.tenure, terms: terms)
         } else {
-            addFailure(of: run.tenure, terms: terms, hasLevel3: hasLevel3)
+            addFailure(UnrepairedFailure(of: run.tenure, terms: terms), isScheduled: terms.isScheduled)
         }
         if !run.isForced { recordAttempt(run.tenure, hasSucceeded: hasSucceeded) }
-    }
-
-    /// Gives a job of level 1 its ledger. That level does not mark scheduled runs, so the newest success counts as one.
-    mutating func beginLedger() {
-        let scheduled = period == .zero ? nil : completions.first?.token
-        ledger = Ledger(
-            scheduledSuccess: scheduled ?? FencingToken(0), unrepaired: unrepaired.map { UnrepairedFailure($0) })
     }
 
     /// Makes room in ``completions``. The oldest one leaves, unless it is the newest scheduled success.
@@ -106,7 +101,7 @@ struct Job: Sendable {
         ledger?.olderCompletions = hashes
     }
 
-    private mutating func recordAttempt(_ run: Completion, hasSucceeded: Bool) {
+    mutating func recordAttempt(_ run: Completion, hasSucceeded: Bool) {
         let earlier = failures.firstIndex { $0.occurrence == run.occurrence }.map { failures.remove(at: $0) }
         if hasSucceeded {
             if completions.count == Limits.occurrencesPerJob { retireOldestCompletion() }

@@ -10,11 +10,10 @@ extension StateMachine {
 
     /// When a job is overdue while a run holds its lease.
     ///
-    /// From level 3 on, the run's own period counts from its grant. The job gets that period only when the run ends, so a
+    /// The run's own period counts from its grant. The job gets that period only when the run ends, so a
     /// first run that hangs would raise no alert, and neither would one with a new schedule.
     func overdueTime(of job: Job?, running run: ClaimSlot) -> LogTime {
-        guard settings.hasLevel3 else { return job?.overdueAt ?? .never }
-        var period = claimStore.details(ofClaim: run).job.period
+        var period = period(ofRunning: run)
         if period == .zero, let job, !job.hasEndedRun { period = job.period }
         let ownTime = period == .zero ? .never : claimStore.claims[run].grantedAt + Job.timeUntilOverdue(period: period)
         guard let job, job.hasEndedRun else { return ownTime }
@@ -78,7 +77,7 @@ extension StateMachine {
     private func view(of job: Job, running run: ClaimSlot?) -> JobView {
         let overdueAt = run.map { overdueTime(of: job, running: $0) } ?? job.overdueAt
         var period = job.period
-        if period == .zero, settings.hasLevel3, let run { period = claimStore.details(ofClaim: run).job.period }
+        if period == .zero, let run { period = self.period(ofRunning: run) }
         var view = JobView(
             name: String(decoding: job.name, as: UTF8.self), period: period, lastSuccess: job.lastSuccess,
             lastFailure: job.lastFailure, done: job.completions.map(\.occurrence),

@@ -91,11 +91,9 @@ extension StateMachine {
             ?? Job(
                 name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.identity(ofClaim: slot).array,
                 awaitedSince: logTime, lastRunAt: logTime)
-        if settings.hasLevel2, job.ledger == nil { job.beginLedger() }
-        if settings.hasLevel3, !job.hasEndedRun { job.awaitedSince = claim.grantedAt }
         let run = JobRun(endingRun(of: slot), reason: end.reason, isForced: details.job.isForced, details: end.details)
         marks.hit(!hasSucceeded ? .jobFailureRecorded : run.isForced ? .forcedSuccessRecorded : .completionRecorded)
-        job.record(run, hasSucceeded: hasSucceeded, terms: details.job, at: logTime, hasLevel3: settings.hasLevel3)
+        record(run, of: slot, hasSucceeded: hasSucceeded, in: &job)
         jobStore.store(job)
     }
 

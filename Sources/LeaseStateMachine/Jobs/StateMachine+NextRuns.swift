@@ -29,7 +29,7 @@ extension StateMachine {
     mutating func recordNextRun(
         in nextRunIn: Nanoseconds?, of command: borrowing AcquireView, by identity: RawSpan, outcome: Outcome
     ) {
-        guard settings.hasLevel3, let terms = command.job, terms.period > .zero else { return }
+        guard let terms = termsForNextRun(of: command), terms.period > .zero else { return }
         let known = jobStore.job(named: command.name)
         guard let nextRunIn else {
             // The job has another kind of schedule now, unless an old client or gateway asks for the same occurrence.

@@ -179,9 +179,12 @@ let simulation: [Target] = [
     .target(
         name: "Simulator", dependencies: everyPureTarget + ["DiskSimulator", "LeaseholdHTTP", "LeaseholdSystem"],
         path: "Simulation/Simulator", swiftSettings: strict + quickDebugBuild + testableInRelease),
+    .target(name: "CViewerPage", path: "Simulation/CViewerPage", exclude: ["viewer.html"]),
     .executableTarget(
         name: "simulate",
-        dependencies: ["CommandLineToolkit", "LeaseholdBase", "LeaseholdSystem", "DiskSimulator", "Simulator"],
+        dependencies: [
+            "CommandLineToolkit", "CViewerPage", "LeaseholdBase", "LeaseholdSystem", "DiskSimulator", "Simulator",
+        ],
         path: "Simulation/simulate",
         swiftSettings: relaxed + quickDebugBuild + [.enableUpcomingFeature("InternalImportsByDefault")]),
 ]

@@ -217,8 +217,12 @@ let tests: [Target] = [
             "CAllocationCounter", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
             "LeaseholdPeerWire",
             "LeaseholdJournal",
-            "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdHTTP", "DiskSimulator", "Simulator", "TestSupport",
+            "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdHTTP", "DiskSimulator", "TestSupport",
         ], swiftSettings: forTests),
+    // These tests look into the replicas of a simulated cluster. `SimulatorTests` cannot, because it also runs optimized.
+    .testTarget(
+        name: "SimulatedReplicaTests", dependencies: everyPureTarget + ["DiskSimulator", "Simulator", "TestSupport"],
+        swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdClientCoreTests",
         dependencies: [

@@ -22,4 +22,17 @@ extension Replica {
         }
         return nil
     }
+
+    /// The staleness that a node reports at a time, before it processes anything else.
+    mutating func reportedStaleness(at time: UInt64) throws -> Nanoseconds? {
+        let now = TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time))
+        var request: [UInt8] = []
+        var body: [UInt8] = []
+        GetRequest.encode(name: "a", stale: true, into: &body)
+        let header = ClientRequestHeader(correlation: CorrelationID(1), timeout: .seconds(1), operation: .get)
+        _ = header.encodeFrame(body: body.span.bytes, into: &request)
+        guard let response = firstFrame(.response, afterSending: request, now: now) else { return nil }
+        let view = try ClientResponseView(decoding: response.span.bytes)
+        return try LeaseResponse(decoding: view.body, details: view.details).metadata.staleness
+    }
 }

@@ -1,9 +1,9 @@
-package import LeaseholdBase
+import LeaseholdBase
 
 /// The texts of the manual's page "Error codes", in Markdown.
 extension ErrorCode {
     /// What the error means, and what to do about it.
-    package var meaning: String {
+    var meaning: String {
         switch self {
         case .alreadyDone: "This run of a [scheduled job](../use/scheduled-jobs.md) has already succeeded. Skip it"
         case .attemptsExhausted:
@@ -208,7 +208,7 @@ extension ErrorCode {
     }
 
     /// The keys that the error has in JSON besides `error`, `class` and `message`.
-    package var furtherKeys: String {
+    var furtherKeys: String {
         switch self {
         case .alreadyDone: "`occurrence` `holder` `token` `claim` `granted_at_ms` `ended_at_ms`"
         case .attemptsExhausted: "`occurrence` `attempts`"

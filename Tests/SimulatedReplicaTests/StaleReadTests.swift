@@ -10,18 +10,6 @@ import XCTest
 
 /// The staleness in responses to stale reads.
 final class StaleReadTests: XCTestCase {
-    /// The staleness that a node reports at a time, before it processes anything else.
-    private func reportedStaleness(of replica: inout Replica, at time: UInt64) throws -> Nanoseconds? {
-        let now = TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time))
-        var request: [UInt8] = []
-        var body: [UInt8] = []
-        GetRequest.encode(name: "a", stale: true, into: &body)
-        let header = ClientRequestHeader(correlation: CorrelationID(1), timeout: .seconds(1), operation: .get)
-        _ = header.encodeFrame(body: body.span.bytes, into: &request)
-        guard let response = replica.firstFrame(.response, afterSending: request, now: now) else { return nil }
-        return try LeaseResponse(decoding: ClientResponseView(decoding: response.span.bytes).body).metadata.staleness
-    }
-
     private func confirmed(_ replica: Replica) -> UInt64? {
         replica.raft.leadershipConfirmedAt(now: TimeReading(monotonic: .zero, wall: WallTime(0)))?.rawValue
     }
@@ -36,15 +24,15 @@ final class StaleReadTests: XCTestCase {
         let confirmed = try XCTUnwrap(self.confirmed(replica))
         // A quorum has confirmed the leader within the last heartbeats.
         XCTAssertEqual(
-            try XCTUnwrap(try reportedStaleness(of: &replica, at: confirmed + 60_000_000)), .milliseconds(60))
+            try XCTUnwrap(try replica.reportedStaleness(at: confirmed + 60_000_000)), .milliseconds(60))
         // Paused for four seconds. It is asked before and after it notices that it no longer leads.
         var paused = try XCTUnwrap(leader.replica)
         let afterPause = confirmed + 4_000_000_000
-        XCTAssertEqual(try XCTUnwrap(try reportedStaleness(of: &paused, at: afterPause)), .seconds(4))
+        XCTAssertEqual(try XCTUnwrap(try paused.reportedStaleness(at: afterPause)), .seconds(4))
         paused.endTurn(now: TimeReading(monotonic: MonotonicTime(afterPause), wall: WallTime(afterPause)))
         XCTAssertFalse(paused.isLeader)
         XCTAssertEqual(
-            try XCTUnwrap(try reportedStaleness(of: &paused, at: afterPause + 1_000_000)), .milliseconds(4_001))
+            try XCTUnwrap(try paused.reportedStaleness(at: afterPause + 1_000_000)), .milliseconds(4_001))
     }
 
     func testCampaigningDoesNotCountAsLeaderContact() throws {
@@ -57,7 +45,7 @@ final class StaleReadTests: XCTestCase {
         world.cut([Int(follower.id.rawValue) - 1], Array(0..<3))
         world.run(for: .seconds(8))
         var replica = try XCTUnwrap(follower.replica)
-        let staleness = try XCTUnwrap(try reportedStaleness(of: &replica, at: replica.deadline.rawValue))
+        let staleness = try XCTUnwrap(try replica.reportedStaleness(at: replica.deadline.rawValue))
         XCTAssertGreaterThanOrEqual(staleness, .seconds(7), "a node reports \(staleness) after 8 s without a leader")
     }
 
@@ -78,13 +66,8 @@ final class StaleReadTests: XCTestCase {
         let now = follower.reading(at: world.now).monotonic.rawValue
         let applied = replica.appliedIndex
         assertAll(others) { ($0.replica?.appliedIndex ?? .zero) > applied }
-        let staleness = try XCTUnwrap(try reportedStaleness(of: &replica, at: now))
+        let staleness = try XCTUnwrap(try replica.reportedStaleness(at: now))
         XCTAssertGreaterThanOrEqual(staleness, .seconds(5), "a node reports \(staleness) after 10 s without entries")
         XCTAssertLessThanOrEqual(staleness, .seconds(11), "a node reports \(staleness) after 10 s without entries")
-    }
-
-    func testSingleNodeIsNeverStale() throws {
-        var node = try SingleNode()
-        XCTAssertEqual(try XCTUnwrap(try reportedStaleness(of: &node.replica, at: node.time + 60_000_000_000)), .zero)
     }
 }

@@ -1,0 +1,1 @@
+../LeaseholdReplicaTests/Replica+FirstFrame.swift

@@ -29,6 +29,18 @@ struct MessageKind: Sendable {
         self.samples = samples
         check = { try? decode($0) }
     }
+
+    /// The response to a read. Its input is the body as a field, and then the details.
+    /// - Parameter contents: What follows the metadata in each sample. Zeros are valid details.
+    init(reads contents: [[UInt8]], decode: @escaping @Sendable (RawSpan, RawSpan) throws -> Void) {
+        let metadata = bytes { Self.metadata.encode(into: &$0) }
+        self.init(contents.map { Scenario.field(metadata + $0) + [UInt8](repeating: 0, count: 128) }) { input in
+            var parts = Scenario(input)
+            let body = parts.field()
+            let details = parts.rest()
+            try decode(body.span.bytes, details.span.bytes)
+        }
+    }
 }
 
 extension FuzzTarget {
@@ -231,26 +243,11 @@ extension MessageKind {
         } decode: {
             try LeaderHint(decoding: $0.span.bytes)
         },
-        MessageKind(Fixtures.page.leases.map { LeaseResponse(metadata: metadata, lease: $0) }) { response in
-            bytes {
-                response.metadata.encode(into: &$0)
-                response.lease.encode(into: &$0)
-                response.completion?.encode(into: &$0)
-            }
-        } decode: {
-            try LeaseResponse(decoding: $0.span.bytes)
+        MessageKind(reads: Fixtures.page.leases.map { lease in bytes { lease.encode(into: &$0) } }) {
+            _ = try LeaseResponse(decoding: $0, details: $1)
         },
-        MessageKind([LeasePageResponse(metadata: metadata, page: Fixtures.page)]) { response in
-            bytes {
-                response.metadata.encode(into: &$0)
-                response.page.encode(into: &$0)
-                for identity in response.identities {
-                    $0.append(uint16: UInt16(identity.utf8.count))
-                    $0 += identity.utf8
-                }
-            }
-        } decode: {
-            try LeasePageResponse(decoding: $0.span.bytes)
+        MessageKind(reads: [bytes { Fixtures.page.encode(into: &$0) }]) {
+            _ = try LeasePageResponse(decoding: $0, details: $1)
         },
         MessageKind([RecordsRequest(name: "n"), RecordsRequest(prefix: "é", after: "a")]) { request in
             bytes { request.encode(into: &$0) }
@@ -266,22 +263,15 @@ extension MessageKind {
         } decode: {
             try RecordsResponse(decoding: $0.span.bytes).page
         },
-        MessageKind([jobPage]) { page in
-            bytes {
-                metadata.encode(into: &$0)
-                page.encode(into: &$0)
-            }
-        } decode: {
-            try JobsResponse(decoding: $0.span.bytes).page
-        },
+        MessageKind(reads: [bytes { jobPage.encode(into: &$0) }]) { _ = try JobsResponse(decoding: $0, details: $1) },
         MessageKind([IdentityCheckRequest(.certificate(.anonymous), needsRights: true)]) { request in
             bytes { request.encode(into: &$0) }
         } decode: {
             try IdentityCheckRequest(decoding: $0.span.bytes)
         },
         MessageKind([readResponse]) { _ = try CredentialsResponse(decoding: $0.span.bytes) },
-        MessageKind([readResponse]) { _ = try HistoryResponse(decoding: $0.span.bytes) },
-        MessageKind([readResponse]) { _ = try QueueResponse(decoding: $0.span.bytes) },
+        MessageKind(reads: [[1, 0, 0, 0] + tenure]) { _ = try HistoryResponse(decoding: $0, details: $1) },
+        MessageKind(reads: [[1, 0, 0, 0] + tenure]) { _ = try QueueResponse(decoding: $0, details: $1) },
         MessageKind([readResponse]) { _ = try TokenResponse(decoding: $0.span.bytes) },
         MessageKind([
             bytes {

@@ -312,6 +312,8 @@ private struct World {
             let isAnswered = header.kind != .unknown
             header.kind = request.operation == .get ? .lease : request.operation == .list ? .page : .outcome
             var scratch: [UInt8] = []
+            var details: [UInt8] = []
+            if request.operation != .command { [Pause]().encode(into: &details) }
             let start = header.begin(in: &scratch)
             switch request.operation {
             case .command:
@@ -322,17 +324,15 @@ private struct World {
                 checkToken()
             case .get:
                 ReadMetadata(index: LogIndex(index)).encode(into: &scratch)
-                var details: [UInt8] = []
                 machine.encodeLease(
                     named: try GetRequest(decoding: request.body).name, into: &scratch, details: &details)
             default:
                 ReadMetadata(index: LogIndex(index)).encode(into: &scratch)
                 let list = try ListRequest(decoding: request.body)
-                var details: [UInt8] = []
                 machine.encodeList(
                     prefix: list.prefix, after: list.after, limit: list.limit, into: &scratch, details: &details)
             }
-            _ = FrameWriter.finish(at: start, in: &scratch)
+            ResponseHeader.finish(at: start, details: details, in: &scratch)
             if isAnswered { answers += scratch }
         default: throw ByteDecodingError.unsupported
         }

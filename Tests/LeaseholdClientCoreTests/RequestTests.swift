@@ -464,11 +464,13 @@ final class RequestTests: XCTestCase {
             let request = requests.remove(at: random.integer(in: 0...requests.count - 1))
             let get = try GetRequest(decoding: request.body.span.bytes)
             let name = get.name.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-            var body: [UInt8] = []
-            ReadMetadata(index: LogIndex(3)).encode(into: &body)
-            LeaseView(name: name, capacity: 1, holders: [], waiterCount: 0).encode(into: &body)
             var bytes: [UInt8] = []
-            harness.makeHeader(request, .lease).encodeFrame(body: body.span.bytes, into: &bytes)
+            let start = harness.makeHeader(request, .lease).begin(in: &bytes)
+            ReadMetadata(index: LogIndex(3)).encode(into: &bytes)
+            LeaseView(name: name, capacity: 1, holders: [], waiterCount: 0).encode(into: &bytes)
+            var details: [UInt8] = []
+            [Pause]().encode(into: &details)
+            ResponseHeader.finish(at: start, details: details, in: &bytes)
             harness.receive(request.connection, bytes)
         }
         XCTAssertEqual(harness.results.count, 64)

@@ -92,7 +92,6 @@ final class ConfiguredFlagsTests: XCTestCase {
             let message = assertThrows(CommandError.self) { try configured("data = \(value)") }?.message ?? ""
             assertContains(message, "f, line 1: <\(value)>")
             assertContains(message, cause)
-            assertContains(message, "has stored its data")
         }
     }
 

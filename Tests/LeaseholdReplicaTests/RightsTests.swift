@@ -165,7 +165,7 @@ final class RightsTests: XCTestCase {
             let page = try XCTUnwrap(try node.request(.list, list("jobs/", wantsIdentities: true)))
             return (
                 try SettingsResponse(decoding: settings.body.span.bytes).quotas.map(\.quota.prefix),
-                try LeasePageResponse(decoding: page.body.span.bytes).identities
+                try LeasePageResponse(decoding: page.body.span.bytes, details: page.details.span.bytes).identities
             )
         }
         let worker = try read()

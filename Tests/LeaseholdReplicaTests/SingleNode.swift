@@ -196,7 +196,7 @@ struct SingleNode {
                 let view = try ClientResponseView(decoding: frame.span.bytes)
                 var copy: [UInt8] = []
                 copy.append(bytes: view.body)
-                responses.append(Response(header: view.header, body: copy))
+                responses.append(Response(header: view.header, body: copy, details: view.details.array))
             } else {
                 otherFrames.append((header.kind, Array(rest[body])))
             }
@@ -210,6 +210,7 @@ struct SingleNode {
     struct Response {
         var header: ResponseHeader
         var body: [UInt8]
+        var details: [UInt8] = []
 
         /// The outcome of the command, and the status of renewed claims.
         func outcome() throws -> (Outcome, [ClaimStatus]) {

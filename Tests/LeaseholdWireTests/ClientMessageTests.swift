@@ -183,22 +183,34 @@ final class ClientMessageTests: XCTestCase {
         holders: [
             LeaseView.Holder(
                 claimID: ClaimID(7), token: FencingToken(7), label: "host:1", value: [1, 2, 3], ttl: .seconds(15),
-                remaining: .seconds(9))
+                remaining: .seconds(9), details: holderDetails)
         ], waiterCount: 0)
+    static let holderDetails = HolderDetails(
+        grantedAt: WallTime(1), duration: .seconds(2), identity: "client/a", occurrence: "", revocation: nil)
+
+    /// The details of a response without pauses, for two holders.
+    static let details = {
+        var bytes: [UInt8] = []
+        [Pause]().encode(into: &bytes)
+        for _ in 0..<2 { holderDetails.encode(into: &bytes) }
+        return bytes
+    }()
 
     func testReadResponsesRoundTrip() throws {
+        let details = Self.details
         let metadata = ReadMetadata(index: LogIndex(40), staleness: .milliseconds(3))
         var lease: [UInt8] = []
         metadata.encode(into: &lease)
         Self.view.encode(into: &lease)
-        let leaseAnswer = try LeaseResponse(decoding: lease.span.bytes)
+        let leaseAnswer = try LeaseResponse(decoding: lease.span.bytes, details: details.span.bytes)
         XCTAssertEqual(leaseAnswer, LeaseResponse(metadata: metadata, lease: Self.view))
         var page: [UInt8] = []
         metadata.encode(into: &page)
         let leases = LeaseViewPage(leases: [Self.view, Self.view], hasMore: true, index: LogIndex(40))
         leases.encode(into: &page)
-        let pageAnswer = try LeasePageResponse(decoding: page.span.bytes)
+        let pageAnswer = try LeasePageResponse(decoding: page.span.bytes, details: details.span.bytes)
         XCTAssertEqual(pageAnswer, LeasePageResponse(metadata: metadata, page: leases))
+        XCTAssertThrowsError(try LeaseResponse(decoding: lease.span.bytes, details: RawSpan()))
     }
 
     func testSettingsRoundTripAndUnknownOnesAreSeparate() throws {
@@ -234,6 +246,7 @@ final class ClientMessageTests: XCTestCase {
     }
 
     func testMutatedReadResponsesNeverTrap() {
+        let details = Self.details
         var lease: [UInt8] = []
         ReadMetadata(index: LogIndex(40)).encode(into: &lease)
         var page = lease
@@ -243,16 +256,16 @@ final class ClientMessageTests: XCTestCase {
         let quota = QuotaUsage(quota: Quota(prefix: "jobs/", maxClaims: 7), claimCount: 3)
         SettingsResponse.encode(.initial, quotas: [quota], into: &settings)
         let tallies = [
-            Mutation.run(seed: 14, corpus: [lease]) { _ = try LeaseResponse(decoding: $0) },
-            Mutation.run(seed: 15, corpus: [page]) { _ = try LeasePageResponse(decoding: $0) },
+            Mutation.run(seed: 14, corpus: [lease]) { _ = try LeaseResponse(decoding: $0, details: details.span.bytes) },
+            Mutation.run(seed: 15, corpus: [page]) { _ = try LeasePageResponse(decoding: $0, details: details.span.bytes) },
             Mutation.run(seed: 16, corpus: [settings]) { _ = try SettingsResponse(decoding: $0) },
         ]
         for tally in tallies {
             XCTAssertGreaterThan(tally.refused, 0)
             XCTAssertGreaterThan(tally.accepted, 0)
         }
-        XCTAssertTrue(Mutation.everyTruncationIsRefused([lease]) { _ = try LeaseResponse(decoding: $0) })
-        XCTAssertTrue(Mutation.everyTruncationIsRefused([page]) { _ = try LeasePageResponse(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([lease]) { _ = try LeaseResponse(decoding: $0, details: details.span.bytes) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([page]) { _ = try LeasePageResponse(decoding: $0, details: details.span.bytes) })
         XCTAssertTrue(Mutation.everyTruncationIsRefused([settings]) { _ = try SettingsResponse(decoding: $0) })
     }
 

@@ -219,8 +219,7 @@ package struct JobViewPage: Hashable, Sendable {
         for _ in 0..<(try reader.uint32()) { jobs.append(try JobView(decoding: &reader)) }
     }
 
-    /// Appends the details of each job. If any job has additions, those of each job follow. Clients of version
-    /// 0.2.0 skip them.
+    /// Appends the details of each job. If any job has additions, those of each job follow.
     package func encodeDetails(into bytes: inout [UInt8]) {
         for job in jobs { job.encodeDetails(into: &bytes) }
         guard jobs.contains(where: { $0.nextRun != nil || $0.isInFirstRetry }) else { return }

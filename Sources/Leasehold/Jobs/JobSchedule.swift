@@ -79,8 +79,7 @@ package enum JobSchedule {
             throw .refused(
                 .argumentInvalid(
                     "a period above an hour needs the time and the zone in which your scheduler fires, or runs "
-                        + "could be skipped: add yours, as in \(missing). If the job has run before, also run "
-                        + "leasehold job forget between two runs"))
+                        + "could be skipped: add yours, as in \(missing)"))
         }
         // Schedulers fire in local time. In another zone, a retry could take the place of the next run.
         guard firing == nil || zone != nil else {

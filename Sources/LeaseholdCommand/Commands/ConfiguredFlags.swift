@@ -100,12 +100,8 @@ package struct ConfiguredFlags: Sendable {
             guard !value.contains(" #"), !value.contains("\t#"), !value.hasPrefix("#") else {
                 throw CommandError(.usage, "\(origin): a comment needs a line of its own")
             }
-            // Version 0.2.0 took such a comment as part of the value.
             guard !value.contains(" ;"), !value.contains("\t;"), !value.hasPrefix(";") else {
-                throw CommandError(
-                    .usage,
-                    "\(origin): a comment needs a line of its own, which begins with #"
-                        + TypedValue.adviceToMove(from: value, of: flag))
+                throw CommandError(.usage, "\(origin): a comment needs a line of its own, which begins with #")
             }
             settings.append(Setting(flag: flag, value: value, origin: origin))
         }

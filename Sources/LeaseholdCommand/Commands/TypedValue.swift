@@ -28,7 +28,7 @@ enum TypedValue {
         guard !CredentialFile.containsSecret(value) else {
             throw CommandError(.usage, "\(origin): \(CredentialFile.secretAsPathReason)")
         }
-        throw CommandError(.usage, "\(origin): <\(value)> \(mistake)" + adviceToMove(from: value, of: flag))
+        throw CommandError(.usage, "\(origin): <\(value)> \(mistake)")
     }
 
     /// Checks a value from the configuration file or from a variable.
@@ -37,7 +37,7 @@ enum TypedValue {
     /// placeholder would become a local name without an error, and no list of such mistakes is complete.
     static func checkSetting(_ value: String, of flag: Flag, origin: String) throws(CommandError) {
         try check(value, of: flag, origin: origin)
-        guard storedContent(of: flag) != nil, !["/", "./", "../"].contains(where: { value.hasPrefix($0) }) else {
+        guard isStoragePath(flag), !["/", "./", "../"].contains(where: { value.hasPrefix($0) }) else {
             return
         }
         guard !CredentialFile.containsSecret(value) else {
@@ -45,19 +45,7 @@ enum TypedValue {
         }
         throw CommandError(
             .usage,
-            "\(origin): \(flag.name) takes a local path that begins with /, ./ or ../, not <\(value)>. If a node has "
-                + "run with this value, a leading ./ keeps the same place: <./\(value)>")
-    }
-
-    /// A sentence for the end of an error: correcting the value leaves behind what a node has stored. Empty if the flag
-    /// stores nothing.
-    static func adviceToMove(from value: String, of flag: Flag?) -> String {
-        guard let flag, let content = storedContent(of: flag) else { return "" }
-        let place =
-            value.hasPrefix("/")
-            ? "" : " below its working directory, such as <\(CurrentProcess.workingDirectory)/\(value)>"
-        return ". A node that has run with this value has stored its \(content) under exactly that name\(place): "
-            + "move the \(content) before you start it again"
+            "\(origin): \(flag.name) takes a local path that begins with /, ./ or ../, not <\(value)>")
     }
 
     private static func mistake(in value: String, of flag: Flag?) -> String? {
@@ -91,15 +79,8 @@ enum TypedValue {
         }
     }
 
-    /// What a node stores at the path of a flag.
-    private static func storedContent(of flag: Flag) -> String? {
-        switch flag.name {
-        case "data": "data"
-        case "backup-dir": "backups"
-        case "audit": "audit log"
-        default: nil
-        }
-    }
+    /// Whether a node stores something at the path of a flag.
+    private static func isStoragePath(_ flag: Flag) -> Bool { ["data", "backup-dir", "audit"].contains(flag.name) }
 }
 
 extension Subcommand {

@@ -65,7 +65,7 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
 /// A later version adds the new fields of any response to the optional fields. So a body never changes its layout, and
 /// may give a meaning to all its remaining bytes.
 ///
-/// The *details* of a read are what version 0.2.0 has added to it. They can exceed the 64 KiB of optional fields, so they
+/// The *details* of a read are further fields of its items. They can exceed the 64 KiB of optional fields, so they
 /// follow the body, and a field has their size. A node refuses a read that does not ask for them, except a status.
 /// Clients skip bytes after the details that they know.
 package struct ResponseHeader: Hashable, Sendable {

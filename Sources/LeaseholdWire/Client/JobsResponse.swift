@@ -8,11 +8,10 @@ package struct JobsResponse: Hashable, Sendable {
     /// The pauses that apply to any name with the prefix of the request.
     package var pauses: [Pause] = []
 
-    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         (metadata, page) = (try ReadMetadata(decoding: &reader), try JobViewPage(decoding: &reader))
         try reader.expectEnd()
-        guard details.byteCount > 0 else { return }
         var details = ByteReader(details)
         pauses = try [Pause](decoding: &details)
         try page.decodeDetails(from: &details)

@@ -61,13 +61,12 @@ package struct LeaseResponse: Hashable, Sendable {
         self.completion = completion
     }
 
-    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         lease = try LeaseView(decoding: &reader)
         if reader.remaining > 0 { completion = try Completion(decoding: &reader) }
         try reader.expectEnd()
-        guard details.byteCount > 0 else { return }
         var details = ByteReader(details)
         pauses = try [Pause](decoding: &details)
         try lease.decodeDetails(from: &details)
@@ -90,7 +89,7 @@ package struct LeasePageResponse: Hashable, Sendable {
         self.identities = identities
     }
 
-    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         page = try LeaseViewPage(decoding: &reader)
@@ -98,7 +97,6 @@ package struct LeasePageResponse: Hashable, Sendable {
         while reader.remaining > 0 { identities.append(try reader.longText(upTo: Identity.maxBytes)) }
         let claimCount = page.leases.reduce(0) { $0 + $1.holders.count + $1.lockDelays.count }
         guard identities.isEmpty || identities.count == claimCount else { throw .invalid }
-        guard details.byteCount > 0 else { return }
         var details = ByteReader(details)
         pauses = try [Pause](decoding: &details)
         try page.decodeDetails(from: &details)

@@ -69,13 +69,12 @@ package struct HistoryResponse: Hashable, Sendable {
     package var tenures: [TenureView]
 
     /// Decodes a response's body: the metadata, a 4-byte count and the tenures. The details are the `EndDetails` of each.
-    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         tenures = []
         for _ in 0..<(try reader.uint32()) { tenures.append(try TenureView(decoding: &reader)) }
         try reader.expectEnd()
-        guard details.byteCount > 0 else { return }
         var details = ByteReader(details)
         for position in tenures.indices { tenures[position].details = try EndDetails(decoding: &details) }
     }
@@ -93,13 +92,13 @@ package struct QueueResponse: Hashable, Sendable {
     }
 
     /// Decodes a response's body: the metadata and an encoded `QueueView`.
-    package init(decoding body: RawSpan, details: RawSpan = RawSpan()) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan, details: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         var view = try QueueView(decoding: &reader)
         try reader.expectEnd()
         var details = ByteReader(details)
-        if details.remaining > 0 { try view.decodeDetails(from: &details) }
+        try view.decodeDetails(from: &details)
         waiters = view.waiters
     }
 }

@@ -147,7 +147,7 @@ def test_value_that_is_not_meant_as_a_path_is_refused(stage, name, value, cause)
 def test_setting_with_a_relative_path_needs_its_dot(stage, name, value):
     file, variable = pathlib.Path(stage.directory, "conf"), "LEASEHOLD_SERVE_" + name.upper().replace("-", "_")
     file.write_text(f"{name} = {value}")
-    advice = f"a leading ./ keeps the same place: <./{value}>"
+    advice = f"begins with /, ./ or ../, not <{value}>"
     assert advice in refusal(CommandLine(stage.binary, ""), *CHECK, "--config", str(file))
     assert advice in refusal(CommandLine(stage.binary, "", **{variable: value}), *CHECK)
     result = shell(CommandLine(stage.binary, "", **{variable: f"./{value}"}), f"leasehold {' '.join(CHECK)}", stage.directory)

@@ -42,6 +42,19 @@ extension FrameSamples {
         response(kind, values, suffix: suffix, frame: encodeFrame, decode)
     }
 
+    /// Decodes the body of a read that has details. These samples omit them, so the response's own decoder would refuse them.
+    private static func body<Value>(
+        _ decode: @escaping (inout ByteReader) throws -> Value
+    ) -> (RawSpan) throws -> Value {
+        { body in
+            var reader = ByteReader(body)
+            guard try ReadMetadata(decoding: &reader) == metadata else { throw ByteDecodingError.invalid }
+            let value = try decode(&reader)
+            try reader.expectEnd()
+            return value
+        }
+    }
+
     /// Adds responses that begin with the metadata of a read.
     private mutating func read<Value: Equatable>(
         _ kind: ResponseKind, _ values: [Value], _ encode: (Value, inout [UInt8]) -> Void,
@@ -150,14 +163,17 @@ extension FrameSamples {
         let delay = LeaseView.LockDelay(
             claimID: ClaimID(9), token: FencingToken(10), label: "d", remaining: .seconds(11))
         let lease = LeaseView(name: "é", capacity: 7, holders: [holder], waiterCount: 8, lockDelays: [delay])
-        read(.lease, [LeaseResponse(metadata: Self.metadata, lease: lease, completion: Self.completion)]) {
-            $0.lease.encode(into: &$1)
-            $0.completion?.encode(into: &$1)
-        } _: {
-            try .init(decoding: $0)
-        }
+        read(
+            .lease, [LeaseResponse(metadata: Self.metadata, lease: lease, completion: Self.completion)],
+            {
+                $0.lease.encode(into: &$1)
+                $0.completion?.encode(into: &$1)
+            },
+            Self.body {
+                try LeaseResponse(metadata: Self.metadata, lease: .init(decoding: &$0), completion: .init(decoding: &$0))
+            })
         let page = LeaseViewPage(leases: [lease], hasMore: true, index: LogIndex(9))
-        read(.page, [page], { $0.encode(into: &$1) }, { try LeasePageResponse(decoding: $0).page })
+        read(.page, [page], { $0.encode(into: &$1) }, Self.body { try LeaseViewPage(decoding: &$0) })
         let validities: [TokenValidity] = [.current(validFor: .seconds(1), capacity: 2), .notCurrent(newest: token)]
         read(.token, validities, { $0.encode(into: &$1) }, { try TokenResponse(decoding: $0).validity })
         tag(at: Self.responseBody + 16)
@@ -166,15 +182,15 @@ extension FrameSamples {
             endedAt: WallTime(7),
             reason: .released, note: .succeeded, identity: "client/a", renewedAt: WallTime(6),
             timeWithoutLeader: .seconds(8))
-        read(.history, [[tenure]]) {
-            $1.append(uint32: 1)
-            $0[0].encode(into: &$1)
-        } _: {
-            try HistoryResponse(decoding: $0).tenures
-        }
+        read(
+            .history, [[tenure]],
+            {
+                $1.append(uint32: 1)
+                $0[0].encode(into: &$1)
+            }, Self.body { try $0.uint32() == 1 ? [TenureView(decoding: &$0)] : [] })
         let waiters = [QueueView.Waiter(claimID: claim, label: "h", remaining: .seconds(1), capacity: 2)]
         read(
-            .queue, [waiters], { QueueView(waiters: $0).encode(into: &$1) }, { try QueueResponse(decoding: $0).waiters }
+            .queue, [waiters], { QueueView(waiters: $0).encode(into: &$1) }, Self.body { try QueueView(decoding: &$0).waiters }
         )
         let credential = Credential(
             id: CredentialID(1), identity: "client/a", note: "é", creator: "admin/b", createdAt: WallTime(2),
@@ -189,7 +205,7 @@ extension FrameSamples {
             overdueIn: .seconds(-5))
         read(
             .jobs, [JobViewPage(jobs: [job], hasMore: true)], { $0.encode(into: &$1) },
-            { try JobsResponse(decoding: $0).page })
+            Self.body { try JobViewPage(decoding: &$0) })
         response(.readIndex, [Self.metadata], body: { $0.encode(into: &$1) }, { try .init(decoding: $0) })
         var worker = GroupView.Worker(id: WorkerID(1), label: "h")
         (worker.state, worker.declinedCount) = (.silent, 3)

@@ -3,7 +3,7 @@ import LeaseStateMachine
 import LeaseholdBase
 
 extension FuzzTarget {
-    /// A state with claims, requests, quotas, rights and records.
+    /// A state of the newest level, with claims, requests, quotas, rights, records, jobs and a pause.
     static let state: TestLog = {
         var log = TestLog.varied
         let rules = [
@@ -32,12 +32,24 @@ extension FuzzTarget {
 
     private static let machines = (machine(hashSeed: 1), machine(hashSeed: 2))
 
+    /// Commands that end the pause of ``state``, run its failed job with a next run, and pause it again.
+    private static var jobRun: [Command] {
+        var log = state
+        let resume = Command(log.header(7), .resume(prefix: "cron/"))
+        let job = JobRequest("3", period: .seconds(3_600))
+        var acquire = Command(log.header(7), .acquire(Acquire(name: "cron/a", holder: "h", ttl: .seconds(9), job: job)))
+        acquire.nextRunIn = .seconds(5)
+        let complete = Command(log.header(7), .complete(ClaimReference(id: ClaimID(log.index + 2))))
+        return [resume, acquire, complete, Command(log.header(7), .pause(PauseRequest(prefix: "cron/a", by: "a")))]
+    }
+
     /// Log entries. Each has the time since the one before, and its bytes. All nodes must do the same.
     static let commands = FuzzTarget(
         name: "commands",
         seeds: {
             let commands = Fixtures.commands.map { [1] + Scenario.field($0.bytes) }
-            return commands + [commands.prefix(9).flatMap(\.self), commands.suffix(9).flatMap(\.self)]
+            let run = jobRun.flatMap { [1] + Scenario.field($0.bytes) }
+            return commands + [commands.prefix(9).flatMap(\.self), commands.suffix(9).flatMap(\.self), run]
         },
         run: { input in
             var (steps, machines, output) = (Scenario(input), machines, ApplyOutput())

@@ -100,7 +100,7 @@ final class MutatedBytesTests: XCTestCase {
 
     func testMutatedCommandsNeverTrapOrViolateInvariants() {
         var random = RandomSource(seed: 24)
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = 3
         settings.endedClaims = 50
         settings.stateBytes = 100_000

@@ -79,7 +79,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testOneEntryEndsALimitedNumberOfWaitersWithoutAttempts() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = 2
         var log = TestLog(settings: settings)
         for _ in 1...4 { log.acquireWithOptions("a", 1, job: JobRequest("monday", maxAttempts: 1)) }

@@ -68,7 +68,7 @@ final class HistoryAndQuotaTests: XCTestCase {
     }
 
     func testHistoryIsLimitedAndDropsTheOldestTenures() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         (settings.tenuresPerLease, settings.tenures) = (3, 5)
         var log = TestLog(settings: settings)
         for name in ["a", "a", "a", "a", "b", "b", "c"] {
@@ -103,7 +103,7 @@ final class HistoryAndQuotaTests: XCTestCase {
     }
 
     func testTrap51_claimsUnderAPrefixAreLimitedByItsQuota() throws {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = 2
         var log = TestLog(settings: settings)
         for number in 1...5 { log.acquire("jobs/\(number)") }

@@ -7,7 +7,7 @@ import XCTest
 /// One client can neither use up what all clients share, nor make one entry do unlimited work.
 final class HostileClientTests: XCTestCase {
     private func log(_ change: (inout Settings) -> Void = { _ in }) -> TestLog {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         change(&settings)
         return TestLog(settings: settings)
     }

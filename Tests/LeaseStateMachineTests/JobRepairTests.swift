@@ -4,8 +4,10 @@ import LeaseholdBase
 import XCTest
 
 /// Why a run has ended, when a job is repaired, and how long it remembers its successes.
-final class JobRepairTests: XCTestCase {
-    private var log = TestLog(level: 2)
+class JobRepairTests: XCTestCase {
+    /// A subclass repeats the tests at level 2.
+    class var level: UInt64 { Settings.knownLevel }
+    private lazy var log = TestLog(level: Self.level)
     private let revocation = EndNote(by: "ops", note: "why")
 
     override func tearDown() { XCTAssertEqual(log.violations, []) }
@@ -171,3 +173,5 @@ final class JobRepairTests: XCTestCase {
         XCTAssertTrue(page.hasMore)
     }
 }
+
+final class JobRepairAtLevel2Tests: JobRepairTests { override class var level: UInt64 { 2 } }

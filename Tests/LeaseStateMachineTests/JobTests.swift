@@ -4,9 +4,11 @@ import LeaseholdBase
 import XCTest
 
 /// Forced runs, and what the cluster remembers about scheduled jobs.
-final class JobTests: XCTestCase {
+class JobTests: XCTestCase {
+    /// Subclasses repeat the tests at the earlier levels.
+    class var level: UInt64 { Settings.knownLevel }
     private static let hour = Nanoseconds.seconds(3_600)
-    private var log = TestLog()
+    private lazy var log = TestLog(settings: Settings(level: Self.level))
     private var occurrence = "1"
     private var maxAttempts: UInt16 = 0
 
@@ -47,7 +49,7 @@ final class JobTests: XCTestCase {
     }
 
     private func limitJobs(to limit: UInt64) {
-        var settings = Settings.initial
+        var settings = Settings(level: Self.level)
         settings.jobs = limit
         log = TestLog(settings: settings)
     }
@@ -228,3 +230,6 @@ final class JobTests: XCTestCase {
         XCTAssertTrue(page.hasMore)
     }
 }
+
+final class JobAtLevel1Tests: JobTests { override class var level: UInt64 { 1 } }
+final class JobAtLevel2Tests: JobTests { override class var level: UInt64 { 2 } }

@@ -8,7 +8,7 @@ import XCTest
 final class LevelTests: XCTestCase {
     /// A state machine of a version that supports commands up to `level`.
     private func log(knowing level: UInt64) -> TestLog {
-        var log = TestLog()
+        var log = TestLog(settings: .initial)
         log.machine.knownLevel = level
         return log
     }

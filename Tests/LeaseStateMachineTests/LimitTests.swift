@@ -39,7 +39,7 @@ final class LimitTests: XCTestCase {
     }
 
     func testReturningMemberReplacesAClaimDespiteTheLimit() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.claimsPerLease = 2
         var log = TestLog(settings: settings)
         func joins(_ client: UInt64, ttl: Nanoseconds = .seconds(600)) -> Bool {
@@ -60,7 +60,7 @@ final class LimitTests: XCTestCase {
 
     /// An entry may record only some of the due expirations. The other expired claims still count.
     func testQuotaIsOnlyReportedAfterAllExpirationsAreRecorded() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = 1
         var log = TestLog(settings: settings)
         log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 1))))
@@ -87,7 +87,7 @@ final class LimitTests: XCTestCase {
 
     func testExpiredClaimsDoNotCountTowardsLimits() {
         for limit in 0..<2 {
-            var settings = Settings.initial
+            var settings = Settings.newCluster
             if limit == 0 { settings.stateBytes = 1_024 }
             var log = TestLog(settings: settings)
             if limit == 1 { log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 1)))) }
@@ -102,7 +102,7 @@ final class LimitTests: XCTestCase {
     }
 
     func testEarlyExpirationsCountTowardsTheLimitPerEntry() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.stateBytes = 1_500
         settings.expirationsPerEntry = 1
         var log = TestLog(settings: settings)

@@ -7,7 +7,7 @@ import XCTest
 final class NextRunTests: XCTestCase {
     private static let day: Int64 = 86_400
 
-    private var log = TestLog(level: 3)
+    private var log = TestLog(level: Settings.knownLevel)
 
     override func tearDown() { XCTAssertEqual(log.violations, []) }
 
@@ -96,7 +96,7 @@ final class NextRunTests: XCTestCase {
 
     func testRunThatHasAskedButNeverStartedIsMissedUnlessItsJobIsFrequent() throws {
         for (minutes, expected) in [(15, []), (16, ["missed"])] as [(Int64, [String])] {
-            log = TestLog(level: 3)
+            log = TestLog(level: Settings.knownLevel)
             start(nil)
             start(JobRequest("1", period: .seconds(60 * minutes)), nextIn: 60 * minutes, wait: .upTo(.seconds(10)))
             XCTAssertEqual(try states(at: 9), [])
@@ -111,7 +111,7 @@ final class NextRunTests: XCTestCase {
             (JobRequest("0"), true, ["missed"]),
         ]
         for (request, succeeds, expected) in repairs {
-            log = TestLog(level: 3)
+            log = TestLog(level: Settings.knownLevel)
             // A job without a period is not exempt.
             run(JobRequest("1"))
             let lock = try XCTUnwrap(start(nil))
@@ -160,7 +160,7 @@ final class NextRunTests: XCTestCase {
 
     func testFirstRunThatHangsIsOverdueFromItsGrant() throws {
         for nextIn in [nil, Self.day] {
-            log = TestLog(level: 3)
+            log = TestLog(level: Settings.knownLevel)
             let lock = try XCTUnwrap(start(nil))
             let run = try XCTUnwrap(start(JobRequest("1", period: .seconds(60)), nextIn: nextIn, wait: .forever))
             log.now = .seconds(100)
@@ -174,7 +174,7 @@ final class NextRunTests: XCTestCase {
 
     func testRunThatHangsIsOverdueByItsOwnPeriod() throws {
         for earlier in [JobRequest("named"), scheduled("monthly", days: 31)] {
-            log = TestLog(level: 3)
+            log = TestLog(level: Settings.knownLevel)
             run(earlier)
             start(JobRequest("1", period: .seconds(60)), nextIn: 60)
             XCTAssertEqual(try states(at: 74), [])

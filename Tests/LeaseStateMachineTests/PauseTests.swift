@@ -4,7 +4,7 @@ import LeaseholdBase
 import XCTest
 
 final class PauseTests: XCTestCase {
-    private var log = TestLog(level: 2)
+    private var log = TestLog(level: Settings.knownLevel)
 
     override func tearDown() { XCTAssertEqual(log.violations, []) }
 

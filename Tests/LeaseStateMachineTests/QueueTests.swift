@@ -214,7 +214,7 @@ final class QueueTests: XCTestCase {
     }
 
     func testQueueLengthIsLimited() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.claimsPerLease = 3
         var log = TestLog(settings: settings)
         for client in 1...3 as ClosedRange<UInt64> { log.acquireWithOptions("a", client) }

@@ -39,7 +39,7 @@ final class QueueTrapTests: XCTestCase {
     /// The waiter must not be granted, however the slot becomes free and however few expirations an entry records.
     func testTrap49_expiredWaitersAreNeverGranted() {
         for way in 0..<4 {
-            var settings = Settings.initial
+            var settings = Settings.newCluster
             settings.expirationsPerEntry = 1
             var log = TestLog(settings: settings)
             log.acquireWithOptions("a", 1, ttl: .seconds(way == 3 ? 5 : 60))
@@ -63,7 +63,7 @@ final class QueueTrapTests: XCTestCase {
     }
 
     func testTrap50_burstOfExpiredWaitersDoesNotDelayOtherCommands() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = 50
         var log = TestLog(settings: settings)
         log.acquireWithOptions("a", 1, ttl: .seconds(60))
@@ -80,7 +80,7 @@ final class QueueTrapTests: XCTestCase {
     }
 
     func testTrap51_queueLengthIsLimited() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.claimsPerLease = 4
         var log = TestLog(settings: settings)
         for client in 1...4 as ClosedRange<UInt64> { log.acquireWithOptions("a", client) }

@@ -149,7 +149,7 @@ final class RecordTests: XCTestCase {
     }
 
     func testRequestsWithAKeyHaveALimitOfTheirOwn() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.keyedRequests = 1
         log = TestLog(settings: settings)
         for instance in UInt64(10)...11 {

@@ -105,7 +105,7 @@ final class RightsTests: XCTestCase {
     // MARK: The replicated state
 
     private func log(expirationsPerEntry: UInt64 = 500) -> TestLog {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = expirationsPerEntry
         return TestLog(settings: settings)
     }

@@ -26,7 +26,7 @@ final class SnapshotTests: XCTestCase {
         // Several instances and ended claims have the same log time. The order of their removal is not a function of
         // their contents.
         for order in [[1, 2, 3], [3, 1, 2]] as [[UInt64]] {
-            var settings = Settings.initial
+            var settings = Settings.newCluster
             settings.expirationsPerEntry = 1
             settings.retention = .seconds(2)
             var log = TestLog(settings: settings)
@@ -226,7 +226,7 @@ final class SnapshotTests: XCTestCase {
     }
 
     func testNothingIsGrantedDuringTheQuarantine() throws {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.ttlMaximum = .seconds(20)
         var log = TestLog(settings: settings)
         log.acquire("a", 1, ttl: .seconds(20))

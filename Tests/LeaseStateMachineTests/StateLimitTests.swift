@@ -12,7 +12,7 @@ final class StateLimitTests: XCTestCase {
 
     override func setUp() {
         full = .refused(.stateFull(.leases))
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.stateBytes = UInt64(Self.limit)
         log = TestLog(settings: settings)
         log.checksInvariants = false

@@ -30,7 +30,7 @@ final class MachineTrapTests: XCTestCase {
     }
 
     func testTrap24_outdatedRequestHasNoEffect() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.retention = .seconds(100)
         var log = TestLog(settings: settings)
         let first = Command(log.header(), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10))))
@@ -107,7 +107,7 @@ final class MachineTrapTests: XCTestCase {
     }
 
     func testTrap48_expiredClaimIsExpiredForEveryCommandBeforeItIsRecorded() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = 1
         var log = TestLog(settings: settings)
         for name in ["a", "b", "c", "d", "e"] { log.acquire(name) }
@@ -126,7 +126,7 @@ final class MachineTrapTests: XCTestCase {
     }
 
     func testTrap50_burstOfExpirationsIsSpreadOverEntriesInOrder() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.expirationsPerEntry = 25
         var log = TestLog(settings: settings)
         for number in 0..<100 { log.acquire("n\(number)", ttl: .milliseconds(Int64(1_000 + number % 2))) }
@@ -145,7 +145,7 @@ final class MachineTrapTests: XCTestCase {
     }
 
     func testTrap51_totalNumberOfClaimsIsLimited() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.stateBytes = 1_500
         var log = TestLog(settings: settings)
         for number in 0..<3 { log.acquire("n\(number)") }
@@ -159,7 +159,7 @@ final class MachineTrapTests: XCTestCase {
     }
 
     func testTrap51_storedRequestsAreLimited() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.requestsPerInstance = 4
         var log = TestLog(settings: settings)
         func command(_ client: UInt64, _ sequence: UInt64) -> Command {
@@ -180,7 +180,7 @@ final class MachineTrapTests: XCTestCase {
 
     /// Later requests are removed only after the lowest one is answered, so it would wait for them in vain.
     func testTrap51_laterRequestsDoNotKeepOutTheLowestUnanswered() {
-        var settings = Settings.initial
+        var settings = Settings.newCluster
         settings.requestsPerInstance = 2
         var log = TestLog(settings: settings)
         func command(_ sequence: UInt64, lowest: UInt64) -> Command {

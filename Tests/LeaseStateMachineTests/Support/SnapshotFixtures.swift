@@ -115,7 +115,22 @@ extension TestLog {
                     request: RequestID.of(9, 4), lowestUnanswered: RequestSequence(1), newestSeen: log.machine.logTime),
                 .acquire(Acquire(name: "z", holder: "h", ttl: .seconds(20)))))
         log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 99))))
+        log.addJobsAndPause()
         log.pulse(after: .seconds(1))
         return log
+    }
+
+    /// Adds a job with a success, a failure and a next run, a job whose first run is under way, and a pause.
+    private mutating func addJobsAndPause() {
+        for (name, occurrence) in [("cron/a", "1"), ("cron/a", "2"), ("cron/b", "1")] {
+            let job = JobRequest(occurrence, period: .seconds(3_600))
+            var command = Command(header(6), .acquire(Acquire(name: name, holder: "h", ttl: .seconds(20), job: job)))
+            command.nextRunIn = .seconds(3_000)
+            apply(command)
+            let claim = ClaimReference(id: ClaimID(index))
+            guard name == "cron/a" else { continue }
+            apply(Command(header(6), occurrence == "1" ? .complete(claim) : .release(claim)))
+        }
+        apply(Command(header(6), .pause(PauseRequest(prefix: "cron/", duration: .seconds(60), by: "ana", note: "why"))))
     }
 }

@@ -18,7 +18,7 @@ struct TestLog {
     /// The violated invariants. Must always be empty.
     private(set) var violations: [String] = []
 
-    init(settings: Settings = .initial, hashSeed: UInt64 = 0) {
+    init(settings: Settings = .newCluster, hashSeed: UInt64 = 0) {
         machine = StateMachine(settings: settings, hashSeed: hashSeed)
     }
 
@@ -138,6 +138,16 @@ struct TestLog {
     }
 }
 
+extension Settings {
+    /// The settings of a new cluster, which begins at the newest level.
+    static var newCluster: Settings { Settings(level: knownLevel) }
+
+    init(level: UInt64) {
+        self = .initial
+        self[.level] = level
+    }
+}
+
 /// The outcome of an acquire that is granted.
 func granted(_ claim: UInt64, for time: Nanoseconds = .seconds(10)) -> Outcome {
     .acquired(claim: ClaimID(claim), .holding(token: FencingToken(claim), validFor: time))
@@ -172,9 +182,7 @@ extension Command {
 extension TestLog {
     /// A log whose wall clock advances with its log time.
     init(level: UInt64) {
-        var settings = Settings.initial
-        settings[.level] = level
-        self.init(settings: settings)
+        self.init(settings: Settings(level: level))
         wallOffset = .seconds(1_000)
     }
 

@@ -112,7 +112,9 @@ extension Program {
             error.explanation = list(group, under: "Commands") + "\n"
             return error
         }
-        let match = closestMatch(to: words[1], among: group.compactMap { $0.words.dropFirst().first })
+        let meant = group.first { $0.synonyms.contains("\(words[0]) \(words[1])") }
+        let match =
+            meant?.words.last ?? closestMatch(to: words[1], among: group.compactMap { $0.words.dropFirst().first })
         let hint = match.map { "did you mean \(words[0]) \($0)?" } ?? "there are \(names)"
         return CommandError(.usage, "unknown command '\(words[0]) \(words[1])'; \(hint)")
     }
@@ -143,9 +145,8 @@ extension Program {
 
     /// The text of `COMMAND --help`.
     package func help(for command: Subcommand) -> String {
-        var text = "Usage: \(usage(of: command))\n\n\(command.summary)\n\nFlags:\n"
-        text += formatColumns(
-            flags(of: command).map { ("--\($0.name)" + ($0.placeholder.map { " \($0)" } ?? ""), $0.help) })
+        var text = "Usage: \(usage(of: command))\n\n\(command.summary)\n\n"
+        text += FlagList(command.flags + commonFlags.grouped(FlagList.commonGroup)).text
         if !command.details.isEmpty { text += "\n\(command.details)\n" }
         let heading = command.prerequisite.isEmpty ? "Example" : "Example, \(command.prerequisite)"
         return text + "\n\(heading):\n" + indented(command.example)

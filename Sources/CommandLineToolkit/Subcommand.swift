@@ -13,6 +13,9 @@ package struct Flag: Sendable {
     /// Whether the flag can be given several times.
     package private(set) var isRepeatable = false
 
+    /// The first words of the flag's heading in a long help, such as "Job". Empty for a main flag of its command.
+    fileprivate(set) var group = ""
+
     /// Another flag that people give instead of this one, and what to tell them.
     private(set) var mixUp: (name: String, advice: String)?
 
@@ -42,6 +45,17 @@ package struct Flag: Sendable {
 
     /// Shows the help of a command.
     package static let help = Flag.boolean("help", "show this help, also -h")
+}
+
+extension [Flag] {
+    /// Puts these flags under the heading "TITLE flags" of a long help.
+    package func grouped(_ title: String) -> [Flag] {
+        map { flag in
+            var flag = flag
+            flag.group = title
+            return flag
+        }
+    }
 }
 
 /// A positional parameter.
@@ -89,7 +103,7 @@ package struct Subcommand: Sendable {
     package let prerequisite: String
     /// An example that works as printed, including the commands that it depends on.
     package let example: String
-    /// Words that people try instead of the name. They only lead to a suggestion.
+    /// Names that people try instead of this one. They only lead to a suggestion.
     package let synonyms: [String]
     /// Runs the command and returns its exit status.
     package let action: @Sendable (Arguments) throws(CommandError) -> Int32

@@ -88,6 +88,30 @@ final class DispatcherTests: XCTestCase {
         assertContains(text, "also -h\n\n\(command.details)\n\nExample")
     }
 
+    func testLongHelpGroupsItsFlagsAndEveryHelpFitsAHundredColumns() throws {
+        let headings = try help("run", "--help").matches(of: #/\n(\w+) flags:\n/#).map { String($0.1) }
+        XCTAssertEqual(headings, ["Process", "Job", "Sharing", "Budget", "Common"])
+        assertNotContains(try help("get", "--help"), " flags:")
+        for command in Subcommand.all {
+            guard case .show(let text) = try Dispatcher().parse(command.words + ["--help"]) else {
+                return XCTFail("none")
+            }
+            assertAll(text.components(separatedBy: "\n")) { $0.count <= 100 }
+        }
+    }
+
+    func testWordsOfSimilarCommandsLeadToTheRightOne() {
+        let cases = [
+            ("record set a", "did you mean record put?"), ("quota put a", "did you mean quota set?"),
+            ("release a --note x", "use --reason"), ("revoke a --reason x", "use --note"),
+            ("run a --onLoss exit -- true", "use --on-lost"),
+        ]
+        forEachCase(cases) { line, hint in
+            let error = assertThrows(CommandError.self) { try Dispatcher().parse(line.components(separatedBy: " ")) }
+            assertHasSuffix(error?.message ?? "", hint)
+        }
+    }
+
     func testVersionIsACommandAndAFlag() {
         let cases: [[String]] = [["version"], ["--version"], ["get", "--version"]]
         forEachCase(cases) { line in
@@ -129,6 +153,7 @@ final class DispatcherTests: XCTestCase {
         let entries = text.matches(of: #/\n  (\S+)/#).map { String($0.1) }
         XCTAssertTrue(entries.starts(with: ["dev", "run"]))
         for word in ["history", "pause"] { XCTAssertTrue(entries.contains(word), word) }
+        for pair in [#/serve .* init/#, #/pause .* resume/#] { XCTAssertTrue(text.contains(pair)) }
         for word in entries { assertContains(try help(word, "--help"), word) }
     }
 

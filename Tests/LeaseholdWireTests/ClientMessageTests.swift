@@ -256,16 +256,26 @@ final class ClientMessageTests: XCTestCase {
         let quota = QuotaUsage(quota: Quota(prefix: "jobs/", maxClaims: 7), claimCount: 3)
         SettingsResponse.encode(.initial, quotas: [quota], into: &settings)
         let tallies = [
-            Mutation.run(seed: 14, corpus: [lease]) { _ = try LeaseResponse(decoding: $0, details: details.span.bytes) },
-            Mutation.run(seed: 15, corpus: [page]) { _ = try LeasePageResponse(decoding: $0, details: details.span.bytes) },
+            Mutation.run(seed: 14, corpus: [lease]) {
+                _ = try LeaseResponse(decoding: $0, details: details.span.bytes)
+            },
+            Mutation.run(seed: 15, corpus: [page]) {
+                _ = try LeasePageResponse(decoding: $0, details: details.span.bytes)
+            },
             Mutation.run(seed: 16, corpus: [settings]) { _ = try SettingsResponse(decoding: $0) },
         ]
         for tally in tallies {
             XCTAssertGreaterThan(tally.refused, 0)
             XCTAssertGreaterThan(tally.accepted, 0)
         }
-        XCTAssertTrue(Mutation.everyTruncationIsRefused([lease]) { _ = try LeaseResponse(decoding: $0, details: details.span.bytes) })
-        XCTAssertTrue(Mutation.everyTruncationIsRefused([page]) { _ = try LeasePageResponse(decoding: $0, details: details.span.bytes) })
+        XCTAssertTrue(
+            Mutation.everyTruncationIsRefused([lease]) {
+                _ = try LeaseResponse(decoding: $0, details: details.span.bytes)
+            })
+        XCTAssertTrue(
+            Mutation.everyTruncationIsRefused([page]) {
+                _ = try LeasePageResponse(decoding: $0, details: details.span.bytes)
+            })
         XCTAssertTrue(Mutation.everyTruncationIsRefused([settings]) { _ = try SettingsResponse(decoding: $0) })
     }
 

@@ -8,6 +8,7 @@ from release import SUMMARY
 
 #: A line of a list of commands or flags.
 ROW = re.compile(r"  (\S+(?: \S+)*)  +(\S.*)")
+AFTER_DESCRIPTION = re.compile(r"Flags:\n|\w+ flags:\n|Example")
 
 
 def escape(text):
@@ -33,9 +34,9 @@ def convert(name, summary, help_text, release, see_also):
     page = [f'.TH {name.upper()} 1 {date} "Leasehold {release.version}" "Leasehold Manual"']
     page += [".SH NAME", rf"{escape(name)} \- {escape(summary)}", ".SH SYNOPSIS", escape(usage), ".SH DESCRIPTION"]
     # The help has its flags first, but a manual page has its whole description before the options.
-    for block in sorted(help_text.strip().split("\n\n"), key=lambda block: block.startswith(("Flags:\n", "Example"))):
+    for block in sorted(help_text.strip().split("\n\n"), key=lambda block: bool(AFTER_DESCRIPTION.match(block))):
         first, *rest = lines = block.splitlines()
-        rows = [ROW.fullmatch(line) for line in rest]
+        rows = [ROW.fullmatch(line) for line in re.sub(r"\n {8,}", " ", block).splitlines()[1:]]
         if first.startswith("Usage: "):
             continue
         if example := re.fullmatch(r"Example(?:, (.*))?:", first):

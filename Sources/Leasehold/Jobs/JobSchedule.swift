@@ -111,8 +111,8 @@ package enum JobSchedule {
         if let (_, region) = regions.first(where: { $0.0 == name.asciiLowercased }) {
             throw .refused(
                 .argumentInvalid(
-                    "the time zone '\(name)' has no daylight saving time: use the region of your scheduler, such as "
-                        + region))
+                    "the time zone '\(name)' is ambiguous, because its region can have daylight saving time: "
+                        + "give the zone of your scheduler, such as \(region)"))
         }
         let folder = CurrentProcess.environment("TZDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
         // Without dots, a name cannot leave the folder.

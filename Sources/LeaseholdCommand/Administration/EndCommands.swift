@@ -56,7 +56,8 @@ extension Flag {
     fileprivate static let forcedEnd: [Flag] = [
         .value("claim", "CLAIM", "the claim ID; required if several clients hold the lease"),
         .value("by", "WHO", "who you are (default: your identity, or HOST:PID without TLS)"),
-        .value("note", "TEXT", "the reason, shown to the holder and in the history"),
+        .value("note", "TEXT", "the reason, shown to the holder and in the history")
+            .confused(with: "reason", advice: "use --note"),
     ]
 }
 

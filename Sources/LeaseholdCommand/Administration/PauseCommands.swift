@@ -11,7 +11,8 @@ extension Subcommand {
         parameters: [.required("PREFIX")],
         flags: [
             .value("for", "TIME", "end the pause after this time (default: only leasehold resume ends it)"),
-            .value("note", "TEXT", "the reason, shown to the affected clients (default unchanged)"),
+            .value("note", "TEXT", "the reason, shown to the affected clients (default unchanged)")
+                .confused(with: "reason", advice: "use --note"),
             .boolean("force", "replace a pause of this prefix even if the new one ends sooner"),
         ] + Flag.client,
         summary: "Stop granting leases under a prefix, for maintenance.",

@@ -31,7 +31,8 @@ extension Subcommand {
         example: """
             leasehold quota set jobs/ 1000
             leasehold quota set jobs/ unlimited
-            """
+            """,
+        synonyms: ["quota put"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals
         let quota = Quota(prefix: words[0], maxClaims: try parseQuotaLimit(words[1]))

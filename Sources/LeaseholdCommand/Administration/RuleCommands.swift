@@ -60,7 +60,8 @@ extension Subcommand {
             command reads standard input.
             """,
         prerequisite: "as an administrator",
-        example: "leasehold rule set rules"
+        example: "leasehold rule set rules",
+        synonyms: ["rule put"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let source = arguments.positionals[0]
         let path = source == "-" ? "standard input" : source

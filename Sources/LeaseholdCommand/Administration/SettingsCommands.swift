@@ -33,7 +33,8 @@ extension Subcommand {
             idempotency-keys, retention and tenures are previews.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold settings set tenures-per-lease 32"
+        example: "leasehold settings set tenures-per-lease 32",
+        synonyms: ["settings put"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals
         let key = try SettingKey(named: words[0])

@@ -42,10 +42,13 @@ extension Subcommand {
 
     /// The entries of the short help, which must fit on one screen.
     static let everyday: [(word: String, summary: String)] =
-        [Subcommand.dev, .run, .acquire, .release, .get, .list, .history, .revoke, .pause, .status, .serve]
+        [Subcommand.dev, .run, .acquire, .release, .get, .list, .history, .revoke, .status]
         .map { (word: $0.name, summary: $0.summary) } + everydayGroups
 
+    /// Entries that stand for several commands.
     private static let everydayGroups: [(word: String, summary: String)] = [
+        ("pause", "Stop granting leases under a prefix, until leasehold resume."),
+        ("serve", "Run one node. A new cluster then needs leasehold init once."),
         ("job", "List and forget scheduled jobs. For cron, see leasehold crontab."),
         ("service", "Register and list the members of a service."),
         ("record", "Read and write the data that a holder leaves to the next one."),

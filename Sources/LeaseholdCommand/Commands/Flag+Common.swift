@@ -17,7 +17,7 @@ extension Flag {
 
     /// The folder with the identity of a command.
     static let tls = Flag.value(
-        "tls", "DIR", "your certificate directory, for mTLS (default LEASEHOLD_TLS; without one: no TLS)")
+        "tls", "DIR", "your certificate directory, for mTLS (default LEASEHOLD_TLS, or no TLS)")
 
     /// The file with the secret of a client.
     static let credentialFile = Flag.value(
@@ -25,7 +25,7 @@ extension Flag {
 
     /// Flags of commands that connect to a cluster.
     package static let client: [Flag] = [
-        .value("endpoints", "A,B,C", "the nodes, each HOST[:PORT] (default LEASEHOLD_ENDPOINTS, or those of dev)"),
+        Flag.value("endpoints", "A,B,C", "the nodes, each HOST[:PORT] (default LEASEHOLD_ENDPOINTS, or those of dev)"),
         .value("timeout", "TIME", "give up after this long (default 10s)"), .tls, .credentialFile,
-    ]
+    ].grouped(FlagList.commonGroup)
 }

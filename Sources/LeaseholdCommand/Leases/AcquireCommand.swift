@@ -16,7 +16,7 @@ extension Subcommand {
             .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
             .value("wait", "TIME", "how long to wait in the queue, or forever (default 0s)"),
             .lockDelay,
-        ] + Flag.capacity + Flag.budget + Flag.client,
+        ] + Flag.capacity.grouped("Sharing") + Flag.budget.grouped("Budget") + Flag.client,
         summary: "Acquire a lease, or wait in the queue for it.",
         details: """
             Nothing renews the lease after this command exits. To hold a lease for as long

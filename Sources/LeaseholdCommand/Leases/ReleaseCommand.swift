@@ -8,7 +8,11 @@ extension Subcommand {
     static let release = Subcommand(
         name: "release",
         parameters: [.required("NAME")],
-        flags: [.claim, .value("reason", "TEXT", "why the work has failed, for the history")] + Flag.client,
+        flags: [
+            .claim,
+            .value("reason", "TEXT", "why the work has failed, for the history")
+                .confused(with: "note", advice: "use --reason"),
+        ] + Flag.client,
         summary: "Release a lease.",
         details: """
             A repeated release succeeds. Exits with 79 if the lease was already lost,

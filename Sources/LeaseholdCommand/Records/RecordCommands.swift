@@ -96,7 +96,8 @@ extension Subcommand {
             another client holds the lease or the version does not match.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold record put imports/orders 4711 --if-version 0"
+        example: "leasehold record put imports/orders 4711 --if-version 0",
+        synonyms: ["record set"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let ttl = try arguments.duration("ttl")
         if let ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) {

@@ -9,31 +9,8 @@ extension Subcommand {
     static let run = Subcommand(
         name: "run",
         parameters: [.repeated("NAME")],
-        flags: [
-            .value("ttl", "TIME", "how long the lease lasts without a renewal (default 15s)"),
-            .value(
-                "wait", "TIME", "how long to wait if the lease is held or paused, or forever (default 0s)",
-                choices: ["forever"]),
-            .boolean("quiet", "print nothing if another client holds the lease, or if a job starts late"),
-            .value("held-exit", "N", "the exit status if the lease is held or the budget is exhausted (default 75)"),
-            .boolean("record", "pass the lease's record in the file LEASE_RECORD, and save it after exit 0"),
-            .value("holder", "LABEL", "a human-readable label for the holder (default HOST:PID)"),
-            .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
-            .value(
-                "on-lost", "HOW",
-                "if the lease is lost, term sends SIGTERM before SIGKILL, and kill only SIGKILL (default term)",
-                choices: ["term", "kill"]),
-            .value("grace", "TIME", "time between SIGTERM and SIGKILL (default a quarter of the TTL, at most 10s)"),
-            .value(
-                "partitions", "COUNT",
-                "preview: share partitions with other workers, and run one command per LEASE_PARTITION"),
-            .value("max-hold", "TIME", "terminate the command after this time (default no limit)"),
-            .boolean(
-                "kill-background",
-                "terminate the processes that outlast the command by --grace, instead of waiting for them"),
-            .boolean("allow-hidden", "run even if some of the command's processes cannot be found or killed"),
-            .lockDelay,
-        ] + Flag.job + Flag.capacity + Flag.budget + Flag.client,
+        flags: Flag.ofLease + Flag.ofCommand + Flag.job.grouped("Job")
+            + (Flag.capacity + Flag.ofPartitions).grouped("Sharing") + Flag.budget.grouped("Budget") + Flag.client,
         takesCommandLine: true,
         summary: "Run a command only while a lease is held.",
         details: """
@@ -109,4 +86,39 @@ extension Subcommand {
     private static func completionReport(_ completion: Completion, of name: String) -> JSON {
         .object([("name", .string(name)), ("already_done", .bool(true))] + completion.members)
     }
+}
+
+extension Flag {
+    fileprivate static let ofLease: [Flag] = [
+        Flag.value("ttl", "TIME", "how long the lease lasts without a renewal (default 15s)"),
+        .value(
+            "wait", "TIME", "how long to wait if the lease is held or paused, or forever (default 0s)",
+            choices: ["forever"]),
+        .boolean("quiet", "print nothing if another client holds the lease, or if a job starts late"),
+        .value("held-exit", "N", "the exit status if the lease is held or the budget is exhausted (default 75)"),
+        .boolean("record", "pass the lease's record in the file LEASE_RECORD, and save it after exit 0"),
+        .value("holder", "LABEL", "a human-readable label for the holder (default HOST:PID)"),
+        .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
+        .lockDelay,
+    ]
+
+    fileprivate static let ofCommand: [Flag] = [
+        Flag.value(
+            "on-lost", "HOW",
+            "if the lease is lost, term sends SIGTERM before SIGKILL, and kill only SIGKILL (default term)",
+            choices: ["term", "kill"]
+        ).confused(with: "onLoss", advice: "use --on-lost"),
+        .value("grace", "TIME", "time between SIGTERM and SIGKILL (default a quarter of the TTL, at most 10s)"),
+        .value("max-hold", "TIME", "terminate the command after this time (default no limit)"),
+        .boolean(
+            "kill-background",
+            "terminate the processes that outlast the command by --grace, instead of waiting for them"),
+        .boolean("allow-hidden", "run even if some of the command's processes cannot be found or killed"),
+    ].grouped("Process")
+
+    fileprivate static let ofPartitions: [Flag] = [
+        Flag.value(
+            "partitions", "COUNT",
+            "preview: share partitions with other workers, and run one command per LEASE_PARTITION")
+    ]
 }

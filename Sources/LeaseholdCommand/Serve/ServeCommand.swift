@@ -8,37 +8,7 @@ internal import LeaseholdSystem
 extension Subcommand {
     static let serve = Subcommand(
         name: "serve",
-        flags: [
-            .config, .check, .nodes, .nodeName,
-            .value(
-                "stop-wait", "TIME",
-                "delay a graceful shutdown up to this long while the quorum needs this node (default 0)"),
-            .value("data", "DIR", "the data directory (default /var/lib/leasehold)"),
-            .value("listen-client", "ADDRESS", "the address for clients"),
-            .value("listen-peer", "ADDRESS", "the address for other nodes"),
-            .value("listen-http", "ADDRESS", "the address for HTTP clients, or off"),
-            .httpHost, .httpCORS,
-            .httpDirect, .httpTLS,
-            .value("tls", "DIR", "the node's certificate directory, for mTLS (default: no TLS)"),
-            .boolean("insecure", "listen without TLS at an address that other machines can reach"),
-            .value(
-                "plaintext", "accept", "with --tls: also accept connections without TLS, during a migration",
-                choices: ["accept"]),
-            .value("audit", "FILE", "append the audit log to this file"),
-            .value("backup-dir", "DIR", "save backups to this directory on a schedule (default: no backups)"),
-            .value("backup-every", "TIME", "the time between backups, from 1s to 30d (default 6h)"),
-            .value("backup-keep", "N", "how many of its backups the node keeps (default 12)"),
-            .value(
-                "election-timeout", "TIME",
-                "500ms to 30s; use six times the round-trip time if that exceeds 400ms (default 500ms)"),
-            .value("max-clients", "N", "maximum client connections (default: what memory and file descriptors allow)"),
-            .value(
-                "max-clients-per-identity", "N",
-                "maximum connections per identity (default: three quarters of --max-clients)"),
-            .value(
-                "snapshot-log", "BYTES",
-                "preview: log size between snapshots (default 268435456, less on a small volume)"),
-        ],
+        flags: Flag.ofNode + Flag.ofNetwork + Flag.ofSecurity + Flag.ofBackups + Flag.ofTuning,
         summary: "Run one node of a cluster.",
         details: """
             Start every node with the same --nodes, and then run leasehold init once. From
@@ -138,4 +108,55 @@ extension Subcommand {
         }
         return timing
     }
+}
+
+extension Flag {
+    fileprivate static let ofNode: [Flag] = [
+        Flag.config,
+        .check,
+        .nodes,
+        .nodeName,
+        .value("data", "DIR", "the data directory (default /var/lib/leasehold)"),
+        .value(
+            "stop-wait", "TIME",
+            "delay a graceful shutdown up to this long while the quorum needs this node (default 0)"),
+    ]
+
+    fileprivate static let ofNetwork: [Flag] = [
+        Flag.value("listen-client", "ADDRESS", "the address for clients"),
+        .value("listen-peer", "ADDRESS", "the address for other nodes"),
+        .value("listen-http", "ADDRESS", "the address for HTTP clients, or off"),
+        .httpHost,
+        .httpCORS,
+        .httpDirect,
+    ].grouped("Network")
+
+    fileprivate static let ofSecurity: [Flag] = [
+        Flag.value("tls", "DIR", "the node's certificate directory, for mTLS (default: no TLS)"),
+        .httpTLS,
+        .boolean("insecure", "listen without TLS at an address that other machines can reach"),
+        .value(
+            "plaintext", "accept", "with --tls: also accept connections without TLS, during a migration",
+            choices: ["accept"]),
+        .value("audit", "FILE", "append the audit log to this file"),
+    ].grouped("Security")
+
+    fileprivate static let ofBackups: [Flag] = [
+        Flag.value("backup-dir", "DIR", "save backups to this directory on a schedule (default: no backups)"),
+        .value("backup-every", "TIME", "the time between backups, from 1s to 30d (default 6h)"),
+        .value("backup-keep", "N", "how many of its backups the node keeps (default 12)"),
+    ].grouped("Backup")
+
+    fileprivate static let ofTuning: [Flag] = [
+        Flag.value(
+            "election-timeout", "TIME",
+            "500ms to 30s; use six times the round-trip time if that exceeds 400ms (default 500ms)"),
+        .value("max-clients", "N", "maximum client connections (default: what memory and file descriptors allow)"),
+        .value(
+            "max-clients-per-identity", "N",
+            "maximum connections per identity (default: three quarters of --max-clients)"),
+        .value(
+            "snapshot-log", "BYTES",
+            "preview: log size between snapshots (default 268435456, less on a small volume)"),
+    ].grouped("Tuning")
 }

@@ -43,11 +43,11 @@ def refusal(line, *words):
         (["second", *DAILY, *UTC], "--schedule applies to one lease, but 2 names are given"),
         (
             [*DAILY, "--zone", "GMT"],
-            "'GMT' has no daylight saving time: use the region of your scheduler, such as UTC or Europe/",
+            "'GMT' is ambiguous, because its region can have daylight saving time: give the zone of your scheduler, such as UTC",
         ),
         ([*DAILY, "--zone", "EST"], "such as America/New_York"),
         ([*DAILY, "--zone", "Europe/Londn"], "the time zone 'Europe/Londn' cannot be read"),
-        (["--once-per", "day", "--at", "03:00", "--zone", "GMT"], "'GMT' has no daylight saving time"),
+        (["--once-per", "day", "--at", "03:00", "--zone", "GMT"], "'GMT' is ambiguous"),
     ],
     ids=lambda value: " ".join(value) if isinstance(value, list) else "",
 )

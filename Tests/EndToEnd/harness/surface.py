@@ -96,9 +96,12 @@ def sources(*patterns):
     return "\n".join(path.read_text() for pattern in patterns for path in TOP.glob(pattern) if not path.stem.endswith("_test"))
 
 
+FLAG_HEADING = re.compile(r"(?:Flags|(\w+) flags):$", re.MULTILINE)
+
+
 def rows(text):
-    """The pairs in the lists of a help text."""
-    return re.findall(r"^  (\S+(?: \S+)*)  +(\S.*)", text, re.MULTILINE)
+    """The pairs in the lists of a help text. A further line of a pair is indented to its second column."""
+    return re.findall(r"^  (\S+(?: \S+)*)  +(\S.*)", re.sub(r"\n {8,}", " ", text), re.MULTILINE)
 
 
 def command_names(cluster):
@@ -106,7 +109,7 @@ def command_names(cluster):
 
 
 def flags_of(help_text):
-    return rows(help_text.split("\nFlags:\n")[1].split("\n\n")[0])
+    return [row for paragraph in help_text.split("\n\n") if FLAG_HEADING.match(paragraph) for row in rows(paragraph)]
 
 
 def commands(cluster):

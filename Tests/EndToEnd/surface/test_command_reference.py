@@ -6,7 +6,7 @@ import textwrap
 
 from harness.command_line import CommandLine
 from harness.paths import TOP
-from harness.surface import rows
+from harness.surface import FLAG_HEADING, flags_of, rows
 
 PAGE = TOP / "Tools/manual/reference/commands.md"
 UPDATE = "UPDATE_SURFACE=1 Tests/EndToEnd/run --debug surface"
@@ -30,9 +30,9 @@ def code(text, language="text"):
     return f"```{language}\n{textwrap.dedent(text)}\n```"
 
 
-def table(flags):
+def table(flags, title="Flag"):
     cells = ((f"`{flag}`".replace("|", "` or `"), prose(meaning).replace("|", r"\|")) for flag, meaning in flags)
-    return "| Flag | Meaning |\n|---|---|" + "".join(f"\n| {flag} | {meaning} |" for flag, meaning in cells)
+    return f"| {title} | Meaning |\n|---|---|" + "".join(f"\n| {flag} | {meaning} |" for flag, meaning in cells)
 
 
 def paragraphs(help_text, common):
@@ -40,13 +40,13 @@ def paragraphs(help_text, common):
         heading, _, rest = paragraph.partition("\n")
         if heading.startswith("Usage: "):
             yield code(paragraph.removeprefix("Usage: "))
-        elif heading == "Flags:":
+        elif group := FLAG_HEADING.match(heading):
             flags = rows(rest)
-            assert len(flags) == len(rest.splitlines()), rest
+            assert len(flags) == len(re.findall(r"^  -", rest, re.MULTILINE)), rest
             if own := [row for row in flags if row not in common]:
-                yield table(own)
-            shared = [f"`{row[0].split()[0]}`" for row in flags if row in common]
-            yield f"[Common flags](#common-flags): {'all' if len(shared) == len(common) else ', '.join(shared)}."
+                yield table(own, f"{group[1]} flag" if group[1] else "Flag")
+            if shared := [f"`{row[0].split()[0]}`" for row in flags if row in common]:
+                yield f"[Common flags](#common-flags): {'all' if len(shared) == len(common) else ', '.join(shared)}."
         elif heading.startswith("Example"):
             heading = heading.replace(", while leasehold dev runs", "").replace(", and", ", if")
             yield from (prose(heading), code(rest, "sh"))
@@ -56,7 +56,7 @@ def paragraphs(help_text, common):
 
 def test_command_reference_has_the_help_of_every_command(stage):
     line = CommandLine(stage.binary, "")
-    common = [row for row in rows(line.table("get", "--help")) if row[0].split()[0] in COMMON_FLAGS]
+    common = [row for row in flags_of(line.table("get", "--help")) if row[0].split()[0] in COMMON_FLAGS]
     parts = [INTRODUCTION, "## Common flags", table(common)]
     for group in filter(rows, line.table("help").split("\n\n")):
         parts.append(f"## {group.split(':')[0]}")

@@ -170,7 +170,8 @@ extension FrameSamples {
                 $0.completion?.encode(into: &$1)
             },
             Self.body {
-                try LeaseResponse(metadata: Self.metadata, lease: .init(decoding: &$0), completion: .init(decoding: &$0))
+                try LeaseResponse(
+                    metadata: Self.metadata, lease: .init(decoding: &$0), completion: .init(decoding: &$0))
             })
         let page = LeaseViewPage(leases: [lease], hasMore: true, index: LogIndex(9))
         read(.page, [page], { $0.encode(into: &$1) }, Self.body { try LeaseViewPage(decoding: &$0) })
@@ -190,7 +191,8 @@ extension FrameSamples {
             }, Self.body { try $0.uint32() == 1 ? [TenureView(decoding: &$0)] : [] })
         let waiters = [QueueView.Waiter(claimID: claim, label: "h", remaining: .seconds(1), capacity: 2)]
         read(
-            .queue, [waiters], { QueueView(waiters: $0).encode(into: &$1) }, Self.body { try QueueView(decoding: &$0).waiters }
+            .queue, [waiters], { QueueView(waiters: $0).encode(into: &$1) },
+            Self.body { try QueueView(decoding: &$0).waiters }
         )
         let credential = Credential(
             id: CredentialID(1), identity: "client/a", note: "é", creator: "admin/b", createdAt: WallTime(2),

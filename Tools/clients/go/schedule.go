@@ -29,7 +29,7 @@ var regionsOfFixedZones = map[string]string{
 func loadZone(name string) (*time.Location, error) {
 	// Some file systems ignore the case of a name.
 	if region, isFixed := regionsOfFixedZones[strings.ToUpper(name)]; isFixed {
-		return nil, newError(ErrUsage, "the time zone %q has no daylight saving time; name the region, such as %s", name, region)
+		return nil, newError(ErrUsage, "the time zone %q is ambiguous, because its region can have daylight saving time; name the region, such as %s", name, region)
 	}
 	zone, err := time.LoadLocation(name)
 	// Machines can disagree about their local zone.

@@ -173,7 +173,8 @@ def _find_zone(name: str | None) -> datetime.tzinfo:
     key = check_text(name, "zone")
     # Some file systems ignore the letter case.
     if region := _MISLEADING_ZONES.get(key.upper()):
-        raise ValueError(f"zone {name!r} has no daylight saving time; name the region, such as {region}")
+        cause = "is ambiguous, because its region can have daylight saving time"
+        raise ValueError(f"zone {name!r} {cause}; name the region, such as {region}")
     try:
         return zoneinfo.ZoneInfo(key)
     except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):

@@ -18,7 +18,8 @@ export function offsetsOf(zone: string | undefined): (unixMs: number) => number 
   const name = String(zone).toUpperCase();
   const region = REGIONS_OF_FIXED_ZONES.get(name);
   if (region) {
-    throw new RangeError(`the time zone "${zone}" has no daylight saving time; name the region, such as ${region}`);
+    const cause = "is ambiguous, because its region can have daylight saving time";
+    throw new RangeError(`the time zone "${zone}" ${cause}; name the region, such as ${region}`);
   }
   const problem = `the time zone "${zone}" is unknown; use a name such as Europe/Berlin`;
   const isUnknownAbbreviation = name.length === 3 && !TZDATA_ABBREVIATIONS.includes(name);

@@ -58,6 +58,13 @@ def test_session_of_the_readme_prints_what_it_shows(home):
     assert first < second
 
 
+def test_scenario_of_the_readme_has_its_stored_story():
+    """CI compares the stored story with the output of the simulator."""
+    command, shown = session(example("readme-scenario"))
+    scenario = TOP / command.strip().removeprefix("swift run simulate scenario ")
+    assert shown == scenario.with_suffix(".txt").read_text() and scenario.exists()
+
+
 def test_curl_lines_acquire_renew_and_release(home):
     for _ in range(2):
         renewed, released = responses(terminal(home, example("http-acquire")))

@@ -17,13 +17,15 @@ class Terminal:
         self._screen, self._device = os.openpty()
         #: The time and the text of each output.
         self.outputs = []
+        self.is_recording = True
         threading.Thread(target=self._read, daemon=True).start()
 
     def _read(self):
         # The read fails when the last process has closed the terminal.
         with contextlib.suppress(OSError), open(self._screen, "rb", buffering=0) as screen:
             while data := screen.read(4096):
-                self.outputs.append((time.monotonic(), data.decode()))
+                if self.is_recording:
+                    self.outputs.append((time.monotonic(), data.decode()))
 
     def close(self):
         os.close(self._device)
@@ -74,6 +76,9 @@ def play(dev, line):
     assert successor.poll() is None and len(set(second.find(token))) == 1
     assert first.find(token) == work_of_first, "the killed holder still works"
 
+    # The clean-up is no part of the session.
+    for terminal in terminals:
+        terminal.is_recording = False
     successor.terminate()
     successor.wait(60)
     for terminal in terminals:

@@ -2,6 +2,7 @@
 
 import functools
 import http.server
+import re
 import threading
 
 import pytest
@@ -29,6 +30,8 @@ SEARCHES = {
     "multiple locks": "use/locks.html",
     "unit test mock": "clients/libraries.html",
     "max value size": "reference/limits.html",
+    "run": "use/running-commands.html",
+    "--once-for": "reference/commands.html",
 }
 #: The same for phrases and whole questions, whose short words must not decide.
 QUESTIONS = {
@@ -44,6 +47,14 @@ QUESTIONS = {
     "How do I renew a certificate?": "deploy/certificates.html",
     "how to add a node": "operate/declared-nodes.html",
     "How do I build a portable binary?": "installation.html",
+    "extend a lease": "faq.html",
+    "disk is full": "operate/troubleshooting.html",
+    "does it run on Windows": "faq.html",
+    "maximum TTL": "faq.html",
+    "daylight saving time": "use/scheduled-jobs.html",
+    "run the simulator": "testing.html",
+    "attach metadata to a lock": "faq.html",
+    "two data centers": "faq.html",
 }
 #: For each library, the pages to open from its reference, and words that the last one must show.
 REFERENCES = {
@@ -87,6 +98,16 @@ def first_result(page, words):
 @pytest.mark.parametrize("searches", [SEARCHES, QUESTIONS], ids=["keywords", "questions"])
 def test_search_finds_the_right_page_first(site, page, searches):
     assert {words: first_result(page, words).removeprefix(site).split("?")[0] for words in searches} == searches
+
+
+def test_search_for_a_command_finds_its_section_first(site, page):
+    commands = re.findall(r"^### (.+)", (TOP / "Tools/manual/reference/commands.md").read_text(), re.MULTILINE)
+    assert "run" in commands
+    for command in commands:
+        assert first_result(page, f"leasehold {command}").startswith(f"{site}reference/commands.html"), command
+        # The first link leads to the page, and the second to its best section.
+        section = page.locator(".md-search-result__link").nth(1).get_attribute("href")
+        assert section.endswith(f"#{command.replace(' ', '-')}"), command
 
 
 def test_search_keeps_the_short_words_of_a_flag_and_of_an_unfinished_word(page):

@@ -86,6 +86,9 @@ def on_page_markdown(markdown, page, **_):
     # Pages for contributors would crowd out the answers for operators.
     if not origin.is_relative_to(MANUAL) and origin.parent != API_PAGE.parent:
         page.meta["search"] = {"boost": 0.1} if origin.suffix == ".md" or origin in references.PAGES else {"exclude": True}
+    # The changelog mentions most flags, but explains none.
+    if origin == MANUAL / "changelog.md":
+        page.meta["search"] = {"boost": 0.5}
     if origin.suffix != ".md":
         return markdown
 

@@ -8,12 +8,13 @@ use_directory_urls: false
 strict: true
 hooks: [hooks.py]
 extra_css: [style.css]
-extra_javascript: [search.js]
 
 plugins:
   - search:
       # Also at punctuation, so that a search finds `withLease` in `client.withLease(`.
       separator: '[\s,.:;=()\[\]"/-]+'
+      # Keeps stop words in the index, because `get` and `--once-for` contain them. search.js drops them from questions.
+      pipeline: []
   - mkdocstrings:
       handlers:
         python:
@@ -41,6 +42,7 @@ validation:
 
 theme:
   name: material
+  custom_dir: theme
   # Fonts would come from another server.
   font: false
   logo: diagrams/logo.svg

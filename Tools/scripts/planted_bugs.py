@@ -13,7 +13,7 @@ from typing import Any
 TOP = Path(__file__).resolve().parents[2]
 COPY = TOP / ".build/planted"
 #: What the build of the simulator reads.
-COPIED = ["Package.swift", "Sources/**/*", "Simulation/**/*.swift"]
+COPIED = ["Package.swift", "Sources/**/*", "Simulation/**/*.swift", "Simulation/CViewerPage/**/*"]
 POSITIONS = ("before", "after", "replace")
 
 

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-HEADERS = sorted(TOP.glob("Sources/C*/include/*.h"))
+HEADERS = sorted(file for top in ("Sources", "Simulation") for file in TOP.glob(f"{top}/C*/include/*.h"))
 FEATURE_FLAGS = {"enableUpcomingFeature": "-enable-upcoming-feature", "enableExperimentalFeature": "-enable-experimental-feature"}
 DECLARATIONS_ONLY = [
     "-emit-module",

@@ -90,11 +90,11 @@ class JobRepairTests: XCTestCase {
         }
     }
 
-    func testScheduledRunRepairsOnlyByItsSuccessAndOnlyEarlierDates() {
+    func testScheduledRunRepairsOnlyByItsSuccessAndAtLevel2OnlyEarlierDates() {
         for day in ["2027-01-01", "2027-01-03"] { run(scheduled(day), succeeds: false) }
         XCTAssertEqual(jobs.map(\.unrepaired), [["2027-01-01", "2027-01-03"]])
         run(scheduled("2027-01-02"))
-        XCTAssertEqual(jobs.map(\.unrepaired), [["2027-01-03"]])
+        XCTAssertEqual(jobs.map(\.unrepaired), [Self.level == 2 ? ["2027-01-03"] : []])
     }
 
     func testNewestScheduledFailureIsAlwaysListed() {

@@ -92,7 +92,8 @@ class JobTests: XCTestCase {
             if number <= 9 { run("a") } else { fail("a") }
         }
         XCTAssertEqual(jobs[0].done, ["9", "8", "7", "6", "5", "4", "3", "2"])
-        for (number, isForgotten) in [(2, false), (1, true), (11, false), (10, true)] {
+        // From level 2 on, a job remembers older successes by their hashes.
+        for (number, isForgotten) in [(2, false), (1, Self.level == 1), (11, false), (10, true)] {
             occurrence = "\(number)"
             let hasRun = run("a")
             XCTAssertEqual(hasRun, isForgotten, "\(number)")

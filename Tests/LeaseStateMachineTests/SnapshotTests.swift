@@ -128,7 +128,8 @@ final class SnapshotTests: XCTestCase {
         XCTAssertEqual(reason(4) { $0.overwrite(uint64: never, at: 3) }, "invalid claim ID")
         XCTAssertEqual(reason(4) { $0.overwrite(uint64: never, at: 19) }, "invalid deadline of a claim")
         XCTAssertEqual(reason(4) { $0.overwrite(uint64: 5, at: 27) }, "invalid deadline of a claim")
-        XCTAssertEqual(reason(4) { $0[72] = 7 }, "claim exceeds a limit")
+        // The first claim is the run of a job.
+        XCTAssertEqual(reason(4, at: 1) { $0[72] = 7 }, "claim exceeds a limit")
         XCTAssertEqual(reason(5, at: 1) { $0.overwrite(uint64: 0, at: 3) }, "invalid client instance")
         XCTAssertEqual(reason(5, at: 1) { $0.overwrite(uint64: 0, at: 19) }, "instances are out of order")
         XCTAssertEqual(reason(6) { $0.overwrite(uint64: 0, at: 3) }, "requests are out of order")

@@ -131,7 +131,7 @@ final class ValidationTests: XCTestCase {
             if let expected {
                 XCTAssertEqual(outcome, .refused(expected), "\(what)")
                 XCTAssertEqual(log.machine.claimCount, 0)
-                XCTAssertEqual(log.machine.settings, .initial)
+                XCTAssertEqual(log.machine.settings, .newCluster)
             } else {
                 // The commands are well-formed, so only the state of claims can cause a refusal.
                 XCTAssertNotNil(outcome, "\(what)")

@@ -96,7 +96,8 @@ final class DispatcherTests: XCTestCase {
             guard case .show(let text) = try Dispatcher().parse(command.words + ["--help"]) else {
                 return XCTFail("none")
             }
-            assertAll(text.components(separatedBy: "\n")) { $0.count <= 100 }
+            // The line of an example is not broken, so that it can be copied.
+            assertAll(text.components(separatedBy: "\n").prefix { !$0.hasPrefix("Example") }) { $0.count <= 100 }
         }
     }
 

@@ -161,6 +161,12 @@ class JobTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 
+    func testFirstRunUsesUpItsPeriodOnlyFromLevel3On() {
+        start("a")
+        log.pulse(after: .seconds(5))
+        XCTAssertEqual(jobs.map(\.overdueIn), [.seconds(Self.level >= 3 ? 4_495 : 4_500)])
+    }
+
     func testNewJobEvictsOnlyAnOverdueJob() {
         limitJobs(to: 3)
         run("a")

@@ -14,6 +14,11 @@ extension StateMachine {
         job.record(run, hasSucceeded: hasSucceeded, terms: terms, grantedAt: grantedAt, at: logTime)
     }
 
+    /// When a job is overdue while a run holds its lease. Below level 3, the run changes nothing.
+    func overdueTime(of job: Job?, running run: ClaimSlot) -> LogTime {
+        settings.hasLevel3 ? overdueTime(of: job, withOwnPeriodOf: run) : job?.overdueAt ?? .never
+    }
+
     /// The period that a run has stated. Below level 3, it counts only once the run has ended.
     func period(ofRunning run: ClaimSlot) -> Nanoseconds {
         settings.hasLevel3 ? claimStore.details(ofClaim: run).job.period : .zero

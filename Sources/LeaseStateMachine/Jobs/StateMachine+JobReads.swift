@@ -12,8 +12,8 @@ extension StateMachine {
     ///
     /// The run's own period counts from its grant. The job gets that period only when the run ends, so a
     /// first run that hangs would raise no alert, and neither would one with a new schedule.
-    func overdueTime(of job: Job?, running run: ClaimSlot) -> LogTime {
-        var period = period(ofRunning: run)
+    func overdueTime(of job: Job?, withOwnPeriodOf run: ClaimSlot) -> LogTime {
+        var period = claimStore.details(ofClaim: run).job.period
         if period == .zero, let job, !job.hasEndedRun { period = job.period }
         let ownTime = period == .zero ? .never : claimStore.claims[run].grantedAt + Job.timeUntilOverdue(period: period)
         guard let job, job.hasEndedRun else { return ownTime }

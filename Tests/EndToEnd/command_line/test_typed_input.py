@@ -184,7 +184,7 @@ def test_node_creates_nothing_for_a_mistyped_path(stage, setting):
     pathlib.Path(stage.directory, "conf").write_text(setting)
     for flag in ("--check", ""):
         result = shell(CommandLine(stage.binary, ""), f"leasehold serve {flag} --nodes 127.0.0.1 --config ../conf", directory)
-        assert result.returncode == 64 and f"{directory}/{setting.split(' = ')[1]}" in result.stderr, result
+        assert result.returncode == 64 and f"<{setting.split(' = ')[1]}>" in result.stderr, result
     assert list(directory.iterdir()) == []
 
 

@@ -4,6 +4,7 @@ package leasehold
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -138,7 +139,10 @@ func TestLateRevocationRevivesNoLease(t *testing.T) {
 			f.suspended.Store(int64(time.Minute))
 			return &fakeReply{status: 200, body: `{"claims": [{"error": "lost", "class": "ended", "reason": "revoked", "remaining_ms": 600000}]}`}
 		})
-		expect(t, "reason", endReason(c.WithLease(t.Context(), "x", Options{}, workUntilCancelled)), "process_paused")
+		// The loss can be joined with the error of the work.
+		loss := &Error{}
+		errors.As(c.WithLease(t.Context(), "x", Options{}, workUntilCancelled), &loss)
+		expect(t, "reason", endReason(loss), "process_paused")
 	})
 }
 

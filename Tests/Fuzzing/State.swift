@@ -48,7 +48,7 @@ extension FuzzTarget {
         name: "commands",
         seeds: {
             let commands = Fixtures.commands.map { [1] + Scenario.field($0.bytes) }
-            let run = jobRun.flatMap { [1] + Scenario.field($0.bytes) }
+            let run: [UInt8] = jobRun.flatMap { [1] + Scenario.field($0.bytes) }
             return commands + [commands.prefix(9).flatMap(\.self), commands.suffix(9).flatMap(\.self), run]
         },
         run: { input in

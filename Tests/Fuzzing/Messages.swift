@@ -30,15 +30,22 @@ struct MessageKind: Sendable {
         check = { try? decode($0) }
     }
 
-    /// The response to a read. Its input is the body as a field, and then the details.
+    /// The response to a read. Its input is the body as a field, and then the details. Only the body is encoded again.
     /// - Parameter contents: What follows the metadata in each sample. Zeros are valid details.
-    init(reads contents: [[UInt8]], decode: @escaping @Sendable (RawSpan, RawSpan) throws -> Void) {
+    init<Value: Equatable>(
+        reads contents: [[UInt8]], decode: @escaping @Sendable (RawSpan, RawSpan) throws -> Value,
+        encode: (@Sendable (Value, inout [UInt8]) -> Void)? = nil
+    ) {
         let metadata = bytes { Self.metadata.encode(into: &$0) }
         self.init(contents.map { Scenario.field(metadata + $0) + [UInt8](repeating: 0, count: 128) }) { input in
             var parts = Scenario(input)
             let body = parts.field()
             let details = parts.rest()
-            try decode(body.span.bytes, details.span.bytes)
+            let value = try decode(body.span.bytes, details.span.bytes)
+            guard let encode, !isTimed else { return }
+            let encoded = bytes { encode(value, &$0) }
+            let again = try? decode(encoded.span.bytes, details.span.bytes)
+            require(again == value, "\(value) is not \(again.map { "\($0)" } ?? "invalid")")
         }
     }
 }
@@ -244,10 +251,21 @@ extension MessageKind {
             try LeaderHint(decoding: $0.span.bytes)
         },
         MessageKind(reads: Fixtures.page.leases.map { lease in bytes { lease.encode(into: &$0) } }) {
-            _ = try LeaseResponse(decoding: $0, details: $1)
+            try LeaseResponse(decoding: $0, details: $1)
+        } encode: {
+            $0.metadata.encode(into: &$1)
+            $0.lease.encode(into: &$1)
+            $0.completion?.encode(into: &$1)
         },
         MessageKind(reads: [bytes { Fixtures.page.encode(into: &$0) }]) {
-            _ = try LeasePageResponse(decoding: $0, details: $1)
+            try LeasePageResponse(decoding: $0, details: $1)
+        } encode: { response, bytes in
+            response.metadata.encode(into: &bytes)
+            response.page.encode(into: &bytes)
+            for identity in response.identities {
+                bytes.append(uint16: UInt16(identity.utf8.count))
+                bytes += identity.utf8
+            }
         },
         MessageKind([RecordsRequest(name: "n"), RecordsRequest(prefix: "é", after: "a")]) { request in
             bytes { request.encode(into: &$0) }
@@ -263,15 +281,20 @@ extension MessageKind {
         } decode: {
             try RecordsResponse(decoding: $0.span.bytes).page
         },
-        MessageKind(reads: [bytes { jobPage.encode(into: &$0) }]) { _ = try JobsResponse(decoding: $0, details: $1) },
+        MessageKind(reads: [bytes { jobPage.encode(into: &$0) }]) {
+            try JobsResponse(decoding: $0, details: $1)
+        } encode: {
+            $0.metadata.encode(into: &$1)
+            $0.page.encode(into: &$1)
+        },
         MessageKind([IdentityCheckRequest(.certificate(.anonymous), needsRights: true)]) { request in
             bytes { request.encode(into: &$0) }
         } decode: {
             try IdentityCheckRequest(decoding: $0.span.bytes)
         },
         MessageKind([readResponse]) { _ = try CredentialsResponse(decoding: $0.span.bytes) },
-        MessageKind(reads: [[1, 0, 0, 0] + tenure]) { _ = try HistoryResponse(decoding: $0, details: $1) },
-        MessageKind(reads: [[1, 0, 0, 0] + tenure]) { _ = try QueueResponse(decoding: $0, details: $1) },
+        MessageKind(reads: [[1, 0, 0, 0] + tenure]) { try HistoryResponse(decoding: $0, details: $1) },
+        MessageKind(reads: [[1, 0, 0, 0] + tenure]) { try QueueResponse(decoding: $0, details: $1) },
         MessageKind([readResponse]) { _ = try TokenResponse(decoding: $0.span.bytes) },
         MessageKind([
             bytes {

@@ -4,8 +4,12 @@ import LeaseholdBase
 
 extension FuzzTarget {
     /// A state of the newest level, with claims, requests, quotas, rights, records, jobs and a pause.
-    static let state: TestLog = {
-        var log = TestLog.varied
+    static let state = state(level: Settings.knownLevel)
+    /// One state for each level, the newest first.
+    private static let states = (1...Settings.knownLevel).reversed().map(state(level:))
+
+    private static func state(level: UInt64) -> TestLog {
+        var log = TestLog.varied(level: level)
         let rules = [
             RightsRule(identity: "client/*", right: .hold, prefix: "jobs/"),
             RightsRule(identity: "*", right: .manage, prefix: ""),
@@ -21,38 +25,44 @@ extension FuzzTarget {
                 claim: .lock(session: session, lockDelay: .seconds(1), deletesWithSession: false)),
         ] { log.apply(Command(log.header(), .writeRecord(write))) }
         return log
-    }()
+    }
 
-    private static func machine(hashSeed: UInt64) -> StateMachine {
+    private static func machine(of state: TestLog, hashSeed: UInt64) -> StateMachine {
         guard let machine = try? StateMachine(snapshot: state.machine.snapshotBytes(), hashSeed: hashSeed) else {
             fatalError("the snapshot of a state cannot be loaded")
         }
         return machine
     }
 
-    private static let machines = (machine(hashSeed: 1), machine(hashSeed: 2))
+    private static let machines = states.map { (machine(of: $0, hashSeed: 1), machine(of: $0, hashSeed: 2)) }
 
-    /// Commands that end the pause of ``state``, run its failed job with a next run, and pause it again.
-    private static var jobRun: [Command] {
+    /// Commands that end the pause of a state, run its failed job with a next run, raise the level, and pause the job again.
+    private static func jobRun(in state: TestLog) -> [Command] {
         var log = state
         let resume = Command(log.header(7), .resume(prefix: "cron/"))
         let job = JobRequest("3", period: .seconds(3_600))
         var acquire = Command(log.header(7), .acquire(Acquire(name: "cron/a", holder: "h", ttl: .seconds(9), job: job)))
         acquire.nextRunIn = .seconds(5)
         let complete = Command(log.header(7), .complete(ClaimReference(id: ClaimID(log.index + 2))))
-        return [resume, acquire, complete, Command(log.header(7), .pause(PauseRequest(prefix: "cron/a", by: "a")))]
+        let raise = Command(log.header(7), .settings([SettingChange(.level, Settings.knownLevel)]))
+        let pause = Command(log.header(7), .pause(PauseRequest(prefix: "cron/a", by: "a")))
+        return [resume, acquire, complete, raise, pause]
     }
 
-    /// Log entries. Each has the time since the one before, and its bytes. All nodes must do the same.
+    /// A byte that chooses the level, then log entries. Each has the time since the one before, and its bytes. All nodes must do the same.
     static let commands = FuzzTarget(
         name: "commands",
         seeds: {
             let commands = Fixtures.commands.map { [1] + Scenario.field($0.bytes) }
-            let run: [UInt8] = jobRun.flatMap { [1] + Scenario.field($0.bytes) }
-            return commands + [commands.prefix(9).flatMap(\.self), commands.suffix(9).flatMap(\.self), run]
+            let sequences = [commands.prefix(9).flatMap(\.self), commands.suffix(9).flatMap(\.self)]
+            let runs = states.indices.map { position -> [UInt8] in
+                [UInt8(position)] + jobRun(in: states[position]).flatMap { [1] + Scenario.field($0.bytes) }
+            }
+            return (commands + sequences).map { [0] + $0 } + runs
         },
         run: { input in
-            var (steps, machines, output) = (Scenario(input), machines, ApplyOutput())
+            var (steps, output) = (Scenario(input), ApplyOutput())
+            var machines = machines[Int(steps.byte()) % machines.count]
             var (index, time) = (machines.0.appliedIndex, machines.0.logTime)
             for _ in 0..<64 where !steps.isAtEnd {
                 time = time + .milliseconds(Int64(steps.byte()) * 100)
@@ -87,7 +97,7 @@ extension FuzzTarget {
     /// Snapshots of the state.
     static let snapshots = FuzzTarget(
         name: "snapshots",
-        seeds: { [state.machine.snapshotBytes(), TestLog().machine.snapshotBytes()] },
+        seeds: { (states + [TestLog()]).map { $0.machine.snapshotBytes() } },
         run: { input in
             var loader = SnapshotLoader(hashSeed: 3)
             let middle = input.count / 2

@@ -5,7 +5,9 @@ import TestSupport
 import XCTest
 
 /// Work that needs to succeed only once for each occurrence, whichever client does it.
-final class CompletionTests: XCTestCase {
+class CompletionTests: XCTestCase {
+    /// Subclasses repeat the tests at the earlier levels.
+    class var level: UInt64 { Settings.knownLevel }
     private static let monday = JobRequest("monday")
 
     private func done(_ claim: UInt64, token: UInt64? = nil, by holder: String) -> Completion {
@@ -17,7 +19,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testSuccessSatisfiesCurrentWaitersAndLaterAcquires() {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         XCTAssertEqual(log.acquireWithOptions("a", 1, job: Self.monday), granted(1))
         XCTAssertEqual(log.acquireWithOptions("a", 2, job: Self.monday), queued(2, at: 1))
         XCTAssertEqual(log.acquireWithOptions("a", 3, job: Self.monday), queued(3, at: 2))
@@ -32,7 +34,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testFailedWorkIsRepeatedByTheNextHolder() {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         log.acquireWithOptions("a", 1, job: Self.monday)
         log.acquireWithOptions("a", 2, ttl: .seconds(60), job: Self.monday)
         log.acquireWithOptions("a", 3, ttl: .seconds(60), job: Self.monday)
@@ -48,7 +50,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testSuccessEndsOnlyTheWaitersOfItsOccurrence() {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         for day in ["monday", "tuesday", "monday", "tuesday"] { log.acquireWithOptions("a", 1, job: JobRequest(day)) }
         log.complete(1, 1)
         XCTAssertEqual(log.events, ["released a 1", "cancelled a 3", "granted a 2"])
@@ -60,7 +62,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testFailedAndExpiredRunsUseUpTheAttemptsOfTheirOccurrence() throws {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         let (limited, attempts) = (JobRequest("monday", maxAttempts: 2), FailedAttempts("monday", count: 2))
         for _ in 1...2 { log.acquireWithOptions("a", 1, job: limited) }
         for job in [limited, JobRequest("tuesday", maxAttempts: 1), limited, Self.monday] {
@@ -79,7 +81,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testOneEntryEndsALimitedNumberOfWaitersWithoutAttempts() {
-        var settings = Settings.newCluster
+        var settings = Settings(level: Self.level)
         settings.expirationsPerEntry = 2
         var log = TestLog(settings: settings)
         for _ in 1...4 { log.acquireWithOptions("a", 1, job: JobRequest("monday", maxAttempts: 1)) }
@@ -92,7 +94,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testAcquireWithoutAnOccurrenceIgnoresSuccesses() {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         log.acquireWithOptions("a", 1, job: Self.monday)
         log.acquireWithOptions("a", 2)
         log.complete(1, 1)
@@ -103,7 +105,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testRetriedCompletionGetsTheFirstOutcome() {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         log.acquireWithOptions("a", 1, job: Self.monday)
         let command = Command(log.header(1), .complete(ClaimReference(id: ClaimID(1), name: "a")))
         let first = log.apply(command)
@@ -117,7 +119,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testSnapshotPreservesOccurrencesAndSuccesses() throws {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         log.acquireWithOptions("a", 1, job: Self.monday)
         log.complete(1, 1)
         log.now = .seconds(5)
@@ -136,7 +138,7 @@ final class CompletionTests: XCTestCase {
     }
 
     func testJobIsLimitedAndRequiresCapacityOne() {
-        var log = TestLog()
+        var log = TestLog(settings: Settings(level: Self.level))
         let (longest, year) = (String(repeating: "x", count: 64), Nanoseconds.seconds(366 * 86_400))
         let invalid = [
             JobRequest(""), JobRequest("\n"), JobRequest(longest + "x"), JobRequest("x", period: .seconds(59)),
@@ -148,6 +150,9 @@ final class CompletionTests: XCTestCase {
         XCTAssertEqual(log.violations, [])
     }
 }
+
+final class CompletionAtLevel1Tests: CompletionTests { override class var level: UInt64 { 1 } }
+final class CompletionAtLevel2Tests: CompletionTests { override class var level: UInt64 { 2 } }
 
 /// The quarantine after a restore.
 final class QuarantineTests: XCTestCase {

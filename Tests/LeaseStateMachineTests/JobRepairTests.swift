@@ -80,13 +80,14 @@ class JobRepairTests: XCTestCase {
         XCTAssertEqual(log.machine.jobCounts.all.failing, 1)
     }
 
-    func testOccurrenceALaterScheduledRunOrAForcedRunRepairsAJob() {
+    func testOccurrenceALaterScheduledRunOrAtLevel2AForcedRunRepairsAJob() {
         for repair in [scheduled("5"), JobRequest("5"), scheduled("6"), JobRequest("4", isForced: true)] {
-            log = TestLog(level: 2)
+            log = TestLog(level: Self.level)
             run(scheduled("5"), succeeds: false)
             run(repair)
-            XCTAssertEqual(jobs.map(\.isFailing), [false], "\(repair)")
-            XCTAssertEqual(log.machine.jobCounts.all.failing, 0)
+            let isFailing = repair.isForced && Self.level >= 3
+            XCTAssertEqual(jobs.map(\.isFailing), [isFailing], "\(repair)")
+            XCTAssertEqual(log.machine.jobCounts.all.failing, isFailing ? 1 : 0)
         }
     }
 

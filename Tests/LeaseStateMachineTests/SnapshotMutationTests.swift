@@ -6,11 +6,15 @@ import XCTest
 
 /// Loading arbitrary bytes throws an error or returns a valid state machine.
 final class SnapshotMutationTests: XCTestCase {
-    private static let rounds = searchSize(debug: 100, optimized: 300_000)
+    private static let rounds = searchSize(debug: 100, optimized: 100_000)
 
     func testLoadingMutatedSnapshotsNeverTraps() {
+        for level in 1...Settings.knownLevel { loadMutatedSnapshots(level: level) }
+    }
+
+    private func loadMutatedSnapshots(level: UInt64) {
         var random = RandomSource(seed: 26)
-        let original = TestLog.varied.machine.snapshotBytes(chunkBytes: 200)
+        let original = TestLog.varied(level: level).machine.snapshotBytes(chunkBytes: 200)
         let parts = SnapshotBytes(original)
         var (loaded, corrupt, unsupported) = (0, 0, 0)
         for round in 0..<Self.rounds {
@@ -31,7 +35,7 @@ final class SnapshotMutationTests: XCTestCase {
                 let machine = try Self.load(bytes, &random)
                 loaded += 1
                 let violations = machine.violations()
-                if !violations.isEmpty { XCTFail("round \(round): \(violations)") }
+                if !violations.isEmpty { XCTFail("level \(level), round \(round): \(violations)") }
             } catch {
                 switch error {
                 case .corrupt: corrupt += 1

@@ -89,7 +89,7 @@ final class ValidationTests: XCTestCase {
         ("no expiries an entry", Command(header, .settings([SettingChange(.expirationsPerEntry, 0)])), .settingInvalid),
         ("a TTL above the limit", Command(header, .settings([SettingChange(.ttlMaximum, .max)])), .settingInvalid),
         ("level 0", Command(header, .settings([SettingChange(.level, 0)])), .settingInvalid),
-        ("the level there is", Command(header, .settings([SettingChange(.level, 1)])), nil),
+        ("the level there is", Command(header, .settings([SettingChange(.level, Settings.knownLevel)])), nil),
         (
             "a TTL range that is none",
             Command(
@@ -120,7 +120,7 @@ final class ValidationTests: XCTestCase {
     }
 
     private static func validationError(_ bytes: [UInt8]) throws -> LeaseError? {
-        try CommandView(bytes.span.bytes).validationError(under: .initial)
+        try CommandView(bytes.span.bytes).validationError(under: .newCluster)
     }
 
     func testValidationBeforeTheProposalMatchesTheStateMachine() throws {
@@ -136,6 +136,7 @@ final class ValidationTests: XCTestCase {
                 // The commands are well-formed, so only the state of claims can cause a refusal.
                 XCTAssertNotNil(outcome, "\(what)")
                 XCTAssertNotEqual(outcome, .refused(.malformed), "\(what)")
+                XCTAssertNotEqual(outcome, .refused(.settingInvalid), "\(what)")
             }
             XCTAssertEqual(log.violations, [], "\(what)")
         }

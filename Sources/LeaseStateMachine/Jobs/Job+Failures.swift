@@ -28,6 +28,7 @@ extension Job {
         unrepaired == [occurrence] && failures.contains(FailedAttempts(occurrence, count: 1))
     }
 
+    /// `EarlierLevels` calls it too, so copy it there before you change it.
     mutating func addFailure(_ failure: UnrepairedFailure, isScheduled: Bool) {
         guard var list = ledger?.unrepaired else { return }
         if period == .zero {

@@ -47,7 +47,7 @@ struct Job: Sendable {
     /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
     static func timeUntilOverdue(period: Nanoseconds) -> Nanoseconds { period / 4 * 5 }
 
-    /// When the job is overdue while no run holds its lease.
+    /// When the job is overdue while no run holds its lease. `EarlierLevels` relies on this rule.
     var overdueAt: LogTime { period == .zero ? .never : awaitedSince + Self.timeUntilOverdue(period: period) }
 
     /// From this time on, a new job may take the place of this one. Before, its last occurrence may still be started.
@@ -101,6 +101,7 @@ struct Job: Sendable {
         ledger?.olderCompletions = hashes
     }
 
+    /// `EarlierLevels` calls it too, so copy it there before you change it.
     mutating func recordAttempt(_ run: Completion, hasSucceeded: Bool) {
         let earlier = failures.firstIndex { $0.occurrence == run.occurrence }.map { failures.remove(at: $0) }
         if hasSucceeded {

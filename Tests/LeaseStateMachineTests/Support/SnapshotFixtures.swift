@@ -91,9 +91,11 @@ extension StateMachine {
 }
 
 extension TestLog {
-    /// A state that contains every kind of record.
-    static var varied: TestLog {
-        var log = TestLog()
+    static var varied: TestLog { varied(level: Settings.knownLevel) }
+
+    /// A state that contains every kind of record that its level has.
+    static func varied(level: UInt64) -> TestLog {
+        var log = TestLog(settings: Settings(level: level))
         for client in 1...4 as ClosedRange<UInt64> {
             for index in 0..<3 {
                 log.acquire("jobs/\(client)-\(index)", client, holder: "h\(client)", value: [1, 2, UInt8(index)])

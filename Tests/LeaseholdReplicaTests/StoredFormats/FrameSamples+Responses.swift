@@ -42,17 +42,19 @@ extension FrameSamples {
         response(kind, values, suffix: suffix, frame: encodeFrame, decode)
     }
 
-    /// Decodes the body of a read that has details. These samples omit them, so the response's own decoder would refuse them.
-    private static func body<Value>(
-        _ decode: @escaping (inout ByteReader) throws -> Value
-    ) -> (RawSpan) throws -> Value {
-        { body in
-            var reader = ByteReader(body)
-            guard try ReadMetadata(decoding: &reader) == metadata else { throw ByteDecodingError.invalid }
-            let value = try decode(&reader)
-            try reader.expectEnd()
-            return value
+    /// Adds the response to a read that has details. The stored frame omits them, so the decoder gets zeros, which are valid.
+    /// They change the value, so only its body is compared.
+    private mutating func detailedRead<Value>(
+        _ kind: ResponseKind, _ value: Value, _ encode: @escaping (Value, inout [UInt8]) -> Void,
+        decode: @escaping (RawSpan, RawSpan) throws -> Value
+    ) {
+        func body(_ value: Value) -> [UInt8] {
+            var bytes: [UInt8] = []
+            encode(value, &bytes)
+            return bytes
         }
+        let details = [UInt8](repeating: 0, count: 128)
+        read(kind, [body(value)], { $1 += $0 }, { body(try decode($0, details.span.bytes)) })
     }
 
     /// Adds responses that begin with the metadata of a read.
@@ -163,18 +165,14 @@ extension FrameSamples {
         let delay = LeaseView.LockDelay(
             claimID: ClaimID(9), token: FencingToken(10), label: "d", remaining: .seconds(11))
         let lease = LeaseView(name: "é", capacity: 7, holders: [holder], waiterCount: 8, lockDelays: [delay])
-        read(
-            .lease, [LeaseResponse(metadata: Self.metadata, lease: lease, completion: Self.completion)],
-            {
-                $0.lease.encode(into: &$1)
-                $0.completion?.encode(into: &$1)
-            },
-            Self.body {
-                try LeaseResponse(
-                    metadata: Self.metadata, lease: .init(decoding: &$0), completion: .init(decoding: &$0))
-            })
+        detailedRead(.lease, LeaseResponse(metadata: Self.metadata, lease: lease, completion: Self.completion)) {
+            $0.lease.encode(into: &$1)
+            $0.completion?.encode(into: &$1)
+        } decode: {
+            try LeaseResponse(decoding: $0, details: $1)
+        }
         let page = LeaseViewPage(leases: [lease], hasMore: true, index: LogIndex(9))
-        read(.page, [page], { $0.encode(into: &$1) }, Self.body { try LeaseViewPage(decoding: &$0) })
+        detailedRead(.page, page, { $0.encode(into: &$1) }) { try LeasePageResponse(decoding: $0, details: $1).page }
         let validities: [TokenValidity] = [.current(validFor: .seconds(1), capacity: 2), .notCurrent(newest: token)]
         read(.token, validities, { $0.encode(into: &$1) }, { try TokenResponse(decoding: $0).validity })
         tag(at: Self.responseBody + 16)
@@ -183,17 +181,16 @@ extension FrameSamples {
             endedAt: WallTime(7),
             reason: .released, note: .succeeded, identity: "client/a", renewedAt: WallTime(6),
             timeWithoutLeader: .seconds(8))
-        read(
-            .history, [[tenure]],
-            {
-                $1.append(uint32: 1)
-                $0[0].encode(into: &$1)
-            }, Self.body { try $0.uint32() == 1 ? [TenureView(decoding: &$0)] : [] })
+        detailedRead(.history, [tenure]) { tenures, bytes in
+            bytes.append(uint32: UInt32(tenures.count))
+            for tenure in tenures { tenure.encode(into: &bytes) }
+        } decode: {
+            try HistoryResponse(decoding: $0, details: $1).tenures
+        }
         let waiters = [QueueView.Waiter(claimID: claim, label: "h", remaining: .seconds(1), capacity: 2)]
-        read(
-            .queue, [waiters], { QueueView(waiters: $0).encode(into: &$1) },
-            Self.body { try QueueView(decoding: &$0).waiters }
-        )
+        detailedRead(.queue, waiters, { QueueView(waiters: $0).encode(into: &$1) }) {
+            try QueueResponse(decoding: $0, details: $1).waiters
+        }
         let credential = Credential(
             id: CredentialID(1), identity: "client/a", note: "é", creator: "admin/b", createdAt: WallTime(2),
             expiresAt: WallTime(3))
@@ -205,9 +202,9 @@ extension FrameSamples {
             name: "é", period: .seconds(60), lastSuccess: JobRun(Self.completion, reason: .released, isForced: false),
             lastFailure: JobRun(Self.completion, reason: .expired, isForced: true), done: ["monday"],
             overdueIn: .seconds(-5))
-        read(
-            .jobs, [JobViewPage(jobs: [job], hasMore: true)], { $0.encode(into: &$1) },
-            Self.body { try JobViewPage(decoding: &$0) })
+        detailedRead(.jobs, JobViewPage(jobs: [job], hasMore: true), { $0.encode(into: &$1) }) {
+            try JobsResponse(decoding: $0, details: $1).page
+        }
         response(.readIndex, [Self.metadata], body: { $0.encode(into: &$1) }, { try .init(decoding: $0) })
         var worker = GroupView.Worker(id: WorkerID(1), label: "h")
         (worker.state, worker.declinedCount) = (.silent, 3)

@@ -92,7 +92,7 @@ extension Flag {
     fileprivate static let ofLease: [Flag] = [
         Flag.value("ttl", "TIME", "how long the lease lasts without a renewal (default 15s)"),
         .value(
-            "wait", "TIME", "how long to wait if the lease is held or paused, or forever (default 0s)",
+            "wait", "TIME", "how long to wait for the lease, or forever (default 0s; for a job, one period)",
             choices: ["forever"]),
         .boolean("quiet", "print nothing if another client holds the lease, or if a job starts late"),
         .value("held-exit", "N", "the exit status if the lease is held or the budget is exhausted (default 75)"),

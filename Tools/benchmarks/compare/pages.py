@@ -136,11 +136,12 @@ def readme_table(measurements):
     table = "\n".join([f"||{heading}|", "|---|" + "--:|" * len(names), *lines])
     conditions = f"with default timeouts, on three nodes that share one disk and {' or '.join(sorted(cores))}"
     clients = (
-        "A gap is the longest time that a client needs to lock and unlock. The backup is measured once.\n"
+        "A gap is the longest time that a client needs to lock and unlock.\n"
         "The clients are Go libraries. Calls to etcd are retried after 500 ms.\n"
         "ZooKeeper's figures are those of `go-zookeeper/zk`; its Java library may do better."
     )
-    return f"Medians of noisy [benchmark runs]({PAGE.relative_to(TOP)}) {conditions}:\n\n{table}\n\n{clients}"
+    runs = f"Noisy [benchmark runs]({PAGE.relative_to(TOP)}) {conditions}. The backup ran once, and the others are medians"
+    return f"{runs}:\n\n{table}\n\n{clients}"
 
 
 def replace_section(text, name, content):

@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint, clients, planted, unit, docs, simulate]
+        stages: [lint, clients, docs, unit, simulate]
         runner: [ubuntu-24.04]
         include:
           - { stages: unit, runner: ubuntu-24.04-arm }

@@ -34,6 +34,7 @@ def project(tmp_path):
 
 
 @pytest.mark.parametrize("has_types", [True, False])
+@pytest.mark.nightly
 def test_npm_pack_builds_the_code_or_fails(tmp_path, has_types):
     folder = tmp_path / "clients/typescript"
     shutil.copytree(TOP / "Tools/clients/typescript", folder, ignore=shutil.ignore_patterns("dist", "node_modules"))

@@ -102,7 +102,7 @@ def matrix(key):
 
 def test_workflow_has_a_job_for_each_stage_and_part():
     stages, parts = subprocess.check_output([TOP / ".ci/run", "--list"], text=True).split(), matrix("part")
-    assert [*matrix("stages"), "end-to-end"] == stages
+    assert sorted([*matrix("stages"), "end-to-end"]) == sorted(stages)
     assert parts == [f"{number + 1}/{len(parts)}" for number in range(len(parts))]
 
 

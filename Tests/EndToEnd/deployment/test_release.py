@@ -79,6 +79,7 @@ def test_npm_gets_no_token_and_is_new_enough_for_trusted_publishing():
     assert tuple(map(int, version)) >= (24, 8), "an older Node.js may bring an npm before 11.5.1"
 
 
+@pytest.mark.nightly
 def test_each_missing_step_prevents_a_release(checkout):
     for file, pattern, replacement, message in (
         ("LICENSE", "Terms", "", "no license"),

@@ -81,11 +81,12 @@ class JobRepairTests: XCTestCase {
     }
 
     func testOccurrenceALaterScheduledRunOrAtLevel2AForcedRunRepairsAJob() {
-        for repair in [scheduled("5"), JobRequest("5"), scheduled("6"), JobRequest("4", isForced: true)] {
+        let forced = JobRequest("4", isForced: true)
+        for repair in [scheduled("5"), JobRequest("5"), scheduled("6"), forced] {
             log = TestLog(level: Self.level)
             run(scheduled("5"), succeeds: false)
             run(repair)
-            let isFailing = repair.isForced && Self.level >= 3
+            let isFailing = repair == forced && Self.level >= 3
             XCTAssertEqual(jobs.map(\.isFailing), [isFailing], "\(repair)")
             XCTAssertEqual(log.machine.jobCounts.all.failing, isFailing ? 1 : 0)
         }

@@ -118,6 +118,7 @@ def metrics(node):
     return metrics_of(Caller(node.http_address, tls=node.cluster.identity))
 
 
+@pytest.mark.nightly
 def test_tenant_at_its_share_is_told_why_and_leaves_room_for_others(stage):
     cluster = SecureCluster(stage, nodes=1, http=True)
     node = cluster.start()

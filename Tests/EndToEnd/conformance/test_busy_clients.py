@@ -77,7 +77,6 @@ def keep_busy(lab, driver):
     driver.send("cycle", prefix=f"{lab.name}/", workers=8, ms=HANG_MS)
 
 
-@pytest.mark.short
 def test_rule22_busy_client_moves_to_the_leader(lab):
     with stable_leader(lab) as leader:
         driver, proxy = start_at_follower(lab, leader)

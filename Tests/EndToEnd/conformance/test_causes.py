@@ -220,7 +220,6 @@ def check_rows(settings, acquire):
     assert not faults, "\n".join(faults)
 
 
-@pytest.mark.short
 @pytest.mark.for_run(is_short=True)
 def test_rule24_errors_name_their_causes(lab, settings):
     def acquire(setting, timeout):
@@ -390,7 +389,6 @@ def expiring_identity(module_stage, secure):
     return signed_identity(module_stage, secure, "worker", 365, 24)
 
 
-@pytest.mark.short
 @pytest.mark.for_run(is_short=True)
 def test_rule20_client_warns_before_its_certificate_expires(lab, secure, expiring_identity):
     lab.cluster = secure

@@ -12,7 +12,6 @@ from harness.gateway import SecureCluster, start_http
 from harness.network import Names
 from harness.tls import add
 
-pytestmark = pytest.mark.short
 MARK = "\ufeff"
 
 
@@ -37,6 +36,7 @@ def check_refused(lab, causes, **variables):
     assert any(cause in error["message"] for cause in causes), error
 
 
+@pytest.mark.short
 def test_rule20_files_may_come_from_windows(lab):
     folder, trust = copy_identity(lab), lab.cluster.trust
     (folder / "credential").write_text(f" {new_credential(lab.cluster.admin)[1]}\n")
@@ -46,6 +46,7 @@ def test_rule20_files_may_come_from_windows(lab):
     check_connects(lab, LEASEHOLD_TLS=trust, LEASEHOLD_CREDENTIAL_FILE=str(folder / "credential"))
 
 
+@pytest.mark.short
 def test_rule20_last_certificate_of_a_large_bundle_is_trusted(lab):
     folder = copy_identity(lab)
     command = f"openssl req -x509 -config /dev/null -key {folder}/tls.key -subj /CN=Other"
@@ -90,6 +91,7 @@ def test_rule20_host_name_may_end_with_a_dot(lab, namespace, known_as):
 
 
 @pytest.mark.not_for("swift", reason="it identifies the nodes of a Leasehold CA by their URI")
+@pytest.mark.short
 def test_rule20_host_name_with_a_dot_must_still_match(lab, namespace):
     lab.cluster = SecureCluster(lab.stage, hosts="node.example")
     host, port = lab.addresses()[0].split(":")

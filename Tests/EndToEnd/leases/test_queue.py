@@ -3,6 +3,8 @@
 import select
 import struct
 
+import pytest
+
 from harness import wire
 from harness.client import Connection
 from harness.cluster import Cluster
@@ -62,6 +64,7 @@ class Waiter:
         self.ask(lambda *header: wire.release(*header, self.claim, NAME.encode()))
 
 
+@pytest.mark.nightly
 def test_waiters_get_the_lease_in_order_across_a_failover(stage):
     """1,000 clients wait for one lease. Each gets it in turn with a single message, and the others get none."""
     cluster = Cluster(stage, "queue")

@@ -108,6 +108,7 @@ def test_many_watchers_get_each_event_once_and_do_not_delay_renewals(cluster, li
     )
 
 
+@pytest.mark.nightly
 def test_stopped_watcher_must_resynchronize_and_others_miss_nothing_in_a_failover(cluster):
     renewals = Renewals(cluster, ttl=5)
     renewals.start()

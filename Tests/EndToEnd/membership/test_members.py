@@ -29,6 +29,7 @@ def check_history(cluster, writers):
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.nightly
 def test_all_nodes_are_replaced_under_load_without_losing_a_lease(stage):
     """An operator replaces the first node, and the automation the two others."""
     cluster = Cluster(stage, "members", snapshot_log=2 << 20)

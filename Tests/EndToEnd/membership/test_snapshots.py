@@ -98,6 +98,7 @@ def test_audit_log_of_a_node_that_was_down_reports_its_gap_and_continues(module_
     check_gaps(*files)
 
 
+@pytest.mark.nightly
 def test_killed_nodes_restart_from_snapshots_with_all_leases(stage):
     loaded = load_while_a_node_is_down(stage)
     cluster, held = loaded.cluster, loaded.held

@@ -151,8 +151,19 @@ class CompletionTests: XCTestCase {
     }
 }
 
-final class CompletionAtLevel1Tests: CompletionTests { override class var level: UInt64 { 1 } }
-final class CompletionAtLevel2Tests: CompletionTests { override class var level: UInt64 { 2 } }
+final class CompletionAtLevel1Tests: CompletionTests {
+    override class var level: UInt64 { 1 }
+
+    /// On Linux, SwiftPM finds the inherited tests only in a class that has one of its own.
+    func testLevelIsAnEarlierOne() { XCTAssertLessThan(Self.level, Settings.knownLevel) }
+}
+
+final class CompletionAtLevel2Tests: CompletionTests {
+    override class var level: UInt64 { 2 }
+
+    /// On Linux, SwiftPM finds the inherited tests only in a class that has one of its own.
+    func testLevelIsAnEarlierOne() { XCTAssertLessThan(Self.level, Settings.knownLevel) }
+}
 
 /// The quarantine after a restore.
 final class QuarantineTests: XCTestCase {

@@ -176,4 +176,9 @@ class JobRepairTests: XCTestCase {
     }
 }
 
-final class JobRepairAtLevel2Tests: JobRepairTests { override class var level: UInt64 { 2 } }
+final class JobRepairAtLevel2Tests: JobRepairTests {
+    override class var level: UInt64 { 2 }
+
+    /// On Linux, SwiftPM finds the inherited tests only in a class that has one of its own.
+    func testLevelIsAnEarlierOne() { XCTAssertLessThan(Self.level, Settings.knownLevel) }
+}

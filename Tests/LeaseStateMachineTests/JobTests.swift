@@ -238,5 +238,16 @@ class JobTests: XCTestCase {
     }
 }
 
-final class JobAtLevel1Tests: JobTests { override class var level: UInt64 { 1 } }
-final class JobAtLevel2Tests: JobTests { override class var level: UInt64 { 2 } }
+final class JobAtLevel1Tests: JobTests {
+    override class var level: UInt64 { 1 }
+
+    /// On Linux, SwiftPM finds the inherited tests only in a class that has one of its own.
+    func testLevelIsAnEarlierOne() { XCTAssertLessThan(Self.level, Settings.knownLevel) }
+}
+
+final class JobAtLevel2Tests: JobTests {
+    override class var level: UInt64 { 2 }
+
+    /// On Linux, SwiftPM finds the inherited tests only in a class that has one of its own.
+    func testLevelIsAnEarlierOne() { XCTAssertLessThan(Self.level, Settings.knownLevel) }
+}

@@ -31,13 +31,14 @@ struct MessageKind: Sendable {
     }
 
     /// The response to a read. Its input is the body as a field, and then the details. Only the body is encoded again.
-    /// - Parameter contents: What follows the metadata in each sample. Zeros are valid details.
-    init<Value: Equatable>(
-        reads contents: [[UInt8]], decode: @escaping @Sendable (RawSpan, RawSpan) throws -> Value,
+    /// - Parameter contents: What follows the metadata in each sample.
+    init<Value: Equatable & Sendable>(
+        reads contents: [[UInt8]], details: [UInt8] = Array(repeating: 0, count: 128),
+        decode: @escaping @Sendable (RawSpan, RawSpan) throws -> Value,
         encode: (@Sendable (Value, inout [UInt8]) -> Void)? = nil
     ) {
         let metadata = bytes { Self.metadata.encode(into: &$0) }
-        self.init(contents.map { Scenario.field(metadata + $0) + [UInt8](repeating: 0, count: 128) }) { input in
+        self.init(contents.map { Scenario.field(metadata + $0) + details }) { input in
             var parts = Scenario(input)
             let body = parts.field()
             let details = parts.rest()
@@ -281,7 +282,10 @@ extension MessageKind {
         } decode: {
             try RecordsResponse(decoding: $0.span.bytes).page
         },
-        MessageKind(reads: [bytes { jobPage.encode(into: &$0) }]) {
+        MessageKind(
+            reads: [bytes { jobPage.encode(into: &$0) }],
+            details: bytes { [Pause]().encode(into: &$0) } + bytes { jobPage.encodeDetails(into: &$0) }
+        ) {
             try JobsResponse(decoding: $0, details: $1)
         } encode: {
             $0.metadata.encode(into: &$1)

@@ -42,18 +42,17 @@ extension FrameSamples {
         response(kind, values, suffix: suffix, frame: encodeFrame, decode)
     }
 
-    /// Adds the response to a read that has details. The stored frame omits them, so the decoder gets zeros, which are valid.
-    /// They change the value, so only its body is compared.
+    /// Adds the response to a read that has details. The stored frame omits them, so the decoder gets valid ones.
+    /// They can change the value, so only its body is compared.
     private mutating func detailedRead<Value>(
         _ kind: ResponseKind, _ value: Value, _ encode: @escaping (Value, inout [UInt8]) -> Void,
-        decode: @escaping (RawSpan, RawSpan) throws -> Value
+        details: [UInt8] = Array(repeating: 0, count: 128), decode: @escaping (RawSpan, RawSpan) throws -> Value
     ) {
         func body(_ value: Value) -> [UInt8] {
             var bytes: [UInt8] = []
             encode(value, &bytes)
             return bytes
         }
-        let details = [UInt8](repeating: 0, count: 128)
         read(kind, [body(value)], { $1 += $0 }, { body(try decode($0, details.span.bytes)) })
     }
 
@@ -202,7 +201,11 @@ extension FrameSamples {
             name: "é", period: .seconds(60), lastSuccess: JobRun(Self.completion, reason: .released, isForced: false),
             lastFailure: JobRun(Self.completion, reason: .expired, isForced: true), done: ["monday"],
             overdueIn: .seconds(-5))
-        detailedRead(.jobs, JobViewPage(jobs: [job], hasMore: true), { $0.encode(into: &$1) }) {
+        let jobs = JobViewPage(jobs: [job], hasMore: true)
+        var jobDetails: [UInt8] = []
+        [Pause]().encode(into: &jobDetails)
+        jobs.encodeDetails(into: &jobDetails)
+        detailedRead(.jobs, jobs, { $0.encode(into: &$1) }, details: jobDetails) {
             try JobsResponse(decoding: $0, details: $1).page
         }
         response(.readIndex, [Self.metadata], body: { $0.encode(into: &$1) }, { try .init(decoding: $0) })

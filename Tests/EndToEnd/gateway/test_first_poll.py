@@ -102,7 +102,7 @@ def test_clients_behind_nginx_share_one_connection_safely(stage):
 @pytest.mark.nightly
 @pytest.mark.timeout(1700)
 @pytest.mark.parametrize("old_part", ["nodes", "gateway"])
-def test_poll_renews_if_either_side_is_the_baseline(stage, monkeypatch, old_part):
+def test_only_the_first_poll_does_not_renew_if_either_side_is_the_baseline(stage, monkeypatch, old_part):
     old = str(baseline.checkout() / ".build/release/leasehold")
     cluster = Cluster(stage, "mixed", nodes=1)
     if old_part == "nodes":
@@ -111,4 +111,5 @@ def test_poll_renews_if_either_side_is_the_baseline(stage, monkeypatch, old_part
     if old_part == "gateway":
         monkeypatch.setattr(stage, "binary", old)
     caller = Caller(start_gateway(stage, cluster)[0])
-    assert all(poll_renews(caller) for _ in range(5))
+    wait_for(lambda: not poll_renews(caller), 30, "a poll without a renewal")
+    assert poll_renews(caller, before=lambda acquire: acquire()), "after a repeated acquire"

@@ -427,8 +427,8 @@ def test_example_functions_of_go_print_their_output(cluster):
 @pytest.mark.nightly
 def test_examples_are_strict_typescript(tmp_path):
     shutil.copytree(libraries.node_modules(), tmp_path / "node_modules")
-    # The consumer needs the types of its database driver, and the tutorial's worker has no annotations.
-    untyped = ("consumer.js", "tutorial-worker.js")
+    # The consumer needs the types of its database driver, and the two others have functions without annotations.
+    untyped = ("consumer.js", "tutorial-worker.js", "node-scheduler")
     sources = [each.code for each in all_examples() if each.language == "js" and each.id and each.id not in untyped]
     for number, source in enumerate(sources):
         (tmp_path / f"example-{number}.mts").write_text(source)
